@@ -18,6 +18,22 @@ tests:
               summary: db1/pg is down
               description: For the reason, run `phi status db1/pg`.
 
+  - name: a service is down also while half of the hosts are away, but not for a lost minority
+    interval: 15s
+    input_series:
+      - { series: 'phi_service_down{job="phi",instance="a",member="db1",name="pg"}', values: _x3 1x12 }
+      - { series: 'phi_majority_held{job="phi",instance="a"}', values: 0x16 }
+      - { series: 'phi_members{job="phi",instance="a",state="away"}', values: 2x16 }
+      - { series: 'phi_members{job="phi",instance="a",state="down"}', values: 0x7 1x8 }
+    promql_expr_test:
+      - { eval_time: 30s, expr: ALERTS }
+      - eval_time: 90s
+        expr: count by (alertname) (ALERTS)
+        exp_samples: [{ labels: '{alertname="PhiServiceDown"}', value: 1 }]
+      - eval_time: 4m
+        expr: count by (alertname) (ALERTS)
+        exp_samples: [{ labels: '{alertname="PhiNoMajority"}', value: 1 }]
+
   - name: a finding of several hosts is one alert
     interval: 15s
     input_series:

@@ -31,9 +31,12 @@ groups:
             This host reaches at most half of all members. Run `phi status` there.
 
       - alert: PhiServiceDown
+        # What silences PhiNoMajority must not silence this alert too.
         expr: >-
           max by (job, cluster, member, name)
-          (phi_service_down and on (job, cluster, instance) phi_majority_held == 1) == 1
+          (phi_service_down and on (job, cluster, instance) (phi_majority_held == 1 or
+          (phi_members{state="away"} > 0 unless on (job, cluster, instance)
+          phi_members{state="down"} > 0))) == 1
         labels:
           severity: critical
         annotations:

@@ -197,6 +197,24 @@ def alert_two_hosts(program: Path) -> Figures:
     return {"wrong_messages": (site.wrong, 0), "firing_s": (firing[-1].at - cut_at, 60)}
 
 
+def alert_half_away(program: Path) -> Figures:
+    """Two of four hosts are in maintenance, and a server on a third one crashes and returns."""
+    with alert_site(program, 4) as site:
+        _, n2, *away = site.machines
+        for machine in away:
+            machine.phi("leave --back-within 2h")
+        site.bed.power_off(*(machine.host for machine in away))
+        # Only a sender on another host can report it then.
+        n2.sender.kill()
+        site.expect()
+        crashed_at = time.monotonic()
+        n2.servers["pg"].kill()
+        firing, *_ = site.expect("firing PhiServiceDown n2")
+        n2.start_server("pg")
+        site.expect("resolved PhiServiceDown n2")
+    return {"wrong_messages": (site.wrong, 0), "firing_s": (firing.at - crashed_at, 60)}
+
+
 def alert_absent_receiver(program: Path) -> Figures:
     """The receiver stays away for a minute after the message is due."""
     with alert_site(program) as site:
@@ -223,5 +241,6 @@ ALERTS = (
     alert_lost_majority,
     alert_one_survivor,
     alert_two_hosts,
+    alert_half_away,
     alert_absent_receiver,
 )

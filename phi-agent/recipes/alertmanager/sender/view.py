@@ -45,6 +45,8 @@ class View:
         self.is_connected = self.standing == "connected"
         self.not_met: list[Json] = own["not_met"]
         self.is_current = bool(self.majority["held"] and services["current"])
+        # Whatever excuses the lost majority must not silence the other alerts too.
+        self.is_excused = self.is_connected and not self.majority["held"] and self.is_majority_away()
         self.problems: list[Json] = status["problems"]
         beneath = [part for problem in self.problems for part in problem.get("beneath", [])]
         self.all_problems = self.problems + beneath
@@ -77,7 +79,13 @@ class View:
             elif problem["problem"] not in MAJORITY_KINDS and not is_preliminary(problem):
                 causes.append(problem)
         alerts = [self.alert(cause, dead_hosts.get(host_of(cause))) for cause in causes]
-        return [alert for alert in alerts if self.can_judge(alert)] + self.lost_majority()
+        judged = [alert for alert in alerts if self.is_excused or self.can_judge(alert)]
+        return judged + self.lost_majority()
+
+    def is_majority_away(self) -> bool:
+        """Returns whether this host would have a majority with those that are away as planned."""
+        expected = self.majority["present"] + sum(map(is_announced_absent, self.members))
+        return bool(2 * expected > self.majority["known"])
 
     def alert(self, problem: Json, services: list[Json] | None = None) -> Alert:
         kind, member, service = problem["problem"], problem["name"], service_of(problem)
@@ -112,8 +120,7 @@ class View:
     def lost_majority(self) -> list[Alert]:
         """Returns one alert, unless only announced absences have taken the majority away."""
         problems = [problem for problem in self.problems if problem["problem"] in MAJORITY_KINDS]
-        expected = self.majority["present"] + sum(map(is_announced_absent, self.members))
-        if not problems or 2 * expected > self.majority["known"]:
+        if not problems or self.is_majority_away():
             return []
         # All hosts of one side choose the same name. A host that is cut off has a stale list.
         up = [member["name"] for member in self.members if member["state"] == "up"]
@@ -170,8 +177,12 @@ class View:
         return self.is_current or is_own_service
 
     def has_ended(self, alert: Alert) -> bool:
-        if not self.can_judge(alert) or alert.key in self.keys:
+        if alert.key in self.keys:
             return False
+        if not self.can_judge(alert):
+            # The list may be incomplete, so only good news ends an alert.
+            is_about_majority = alert.labels["alertname"] == NO_MAJORITY
+            return self.is_excused and not is_about_majority and bool(self.recovery(alert))
         # An agent that has restarted may list the hosts of a lost zone without the finding.
         if alert.covers and self.keys.issuperset(alert.covers):
             return False
