@@ -58,7 +58,9 @@ impl ApiClient {
 
     pub(crate) async fn beat(&self, name: &Name, beat: &BeatRequest) -> Result<TakenAs, AskError> {
         let body = serde_json::to_vec(beat).unwrap_or_default();
-        let request = Request::put(format!("/v1/services/{name}"));
+        let query =
+            beat.running_for.map_or_default(|time| format!("?running_s={}", time.as_secs()));
+        let request = Request::put(format!("/v1/services/{name}{query}"));
         let BeatAnswer { job } = self.change_service(name, request, body).await?;
         Ok(if job { TakenAs::Job } else { TakenAs::Service })
     }

@@ -38,6 +38,11 @@ struct VerdictQuery {
     failed: bool,
 }
 
+#[derive(Debug, Deserialize)]
+struct BeatQuery {
+    running_s: Option<u64>,
+}
+
 #[derive(Debug, Serialize)]
 struct Done {}
 
@@ -61,6 +66,7 @@ async fn beat(
     State(agent): State<Control>,
     Extension(peer): Extension<Peer>,
     path: Result<Path<String>, PathRejection>,
+    query: Result<Query<BeatQuery>, QueryRejection>,
     body: Result<Bytes, BytesRejection>,
 ) -> Result<Json<BeatAnswer>, Problem> {
     let (name, body) = (name(&path?)?, body?);
@@ -80,6 +86,8 @@ async fn beat(
             Ok(Json(BeatAnswer::default()))
         }
         None => {
+            let running_for = query?.running_s.map(Duration::from_secs);
+            let request = BeatRequest { running_for, ..request };
             let taken_as = agent.report_service(report(name, request, &peer)?).await?;
             Ok(Json(BeatAnswer { job: taken_as == TakenAs::Job }))
         }
@@ -97,6 +105,7 @@ fn report(name: Name, request: BeatRequest, peer: &Peer) -> Result<Beat, Problem
         Some(token) => Source::Reporter(Reporter { token, pid: peer.pid }),
         None => Source::Own,
     };
+    let is_in_shutdown = request.is_in_shutdown();
     let every = every_s.map(Duration::try_from_secs_f64).transpose();
     let no_port = || Problem::BadBody("the port must be 1 to 65535".to_owned());
     Ok(Beat {
@@ -107,7 +116,9 @@ fn report(name: Name, request: BeatRequest, peer: &Peer) -> Result<Beat, Problem
         code: code.unwrap_or(0),
         program_end: program_end(&request)?,
         message: strip_str(&request.message.unwrap_or_default()).to_string(),
-        is_evidence: evidence.unwrap_or(source == Source::Own),
+        is_evidence: evidence.unwrap_or(source == Source::Own) && !is_in_shutdown,
+        is_in_shutdown,
+        running_for: request.running_for.unwrap_or_default(),
         check_age: time("check_age_s", request.check_age_s)?.unwrap_or_default(),
         is_last: request.last,
         ..Beat::own(name, peer.uid, reason)

@@ -8,7 +8,8 @@ use phi_node::internal::wire::Refusal;
 use super::host::{majority, not_met_yet, standing};
 use super::problem::{Kind, Problem};
 use super::words::{
-    FEW, MISSING, accusers, address, advice, bearer, coarse, doubt, few, later, reason, time,
+    EXPIRED, FEW, MISSING, accusers, address, advice, bearer, coarse, doubt, few, later, reason,
+    time,
 };
 use super::{keys, seeds, setup, size};
 use crate::views::change::{EventName, EventView, WhyView};
@@ -100,6 +101,7 @@ fn missed(
         why_gone(member, why, view) + &away_since(member, past).unwrap_or_default()
     };
     let (kind, what) = match member.state {
+        Liveness::Down if member.expired => (Kind::Down, format!("{what}; {EXPIRED}")),
         Liveness::Down => (Kind::Down, what),
         Liveness::Away => (Kind::Missing, MISSING.to_owned()),
         Liveness::Up | Liveness::Suspect | Liveness::Left => (Kind::Suspect, what),

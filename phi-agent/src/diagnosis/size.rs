@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use phi_node::internal::proto::{Liveness, MembersMax};
+use phi_node::internal::proto::{EXPIRED_MAX, Liveness, MembersMax};
 
 use super::problem::{Kind, Problem};
 use crate::views::change::WhyView;
@@ -28,7 +28,9 @@ pub(super) fn note(view: &MembersView, own: &SelfView) -> Option<String> {
 /// Warns once a quarter of the members are absent. Half of them cost the majority, and then none
 /// expires any more.
 pub(super) fn absent(view: &MembersView) -> Option<String> {
-    let is_absent = |it: &&MemberView| matches!(it.state, Liveness::Away | Liveness::Down);
+    let is_absent = |member: &&MemberView| {
+        matches!(member.state, Liveness::Away | Liveness::Down) && !member.expired
+    };
     let (absent, known) = (view.members.iter().filter(is_absent).count(), view.majority.known);
     if !view.is_connected() || known <= 2 || 4 * absent < known {
         return None;
@@ -39,6 +41,17 @@ pub(super) fn absent(view: &MembersView) -> Option<String> {
         ""
     };
     Some(format!("Absent members count against the majority: {absent} of {known}{advice}"))
+}
+
+/// Warns that the next host to expire will end the alarms of another one.
+pub(super) fn expired(view: &MembersView) -> Option<String> {
+    let expired = view.members.iter().filter(|member| member.expired).count();
+    (expired >= EXPIRED_MAX).then(|| {
+        format!(
+            "Only {EXPIRED_MAX} expired hosts stay listed. Each further one drops the oldest, with \
+             its alarms, and the log names it. Forget those that are gone for good"
+        )
+    })
 }
 
 /// Returns whether members with ever new names die: several have died without ever restarting, and
@@ -121,6 +134,24 @@ pub(super) mod tests {
             let note = absent(&view).unwrap();
             assert!(note.contains("2 of 5"), "{note}");
             assert_eq!(note.contains("ephemeral"), is_advised, "{states:?} {names:?} {start}");
+        }
+    }
+
+    #[tokio::test]
+    async fn expired_hosts_do_not_count_and_get_a_note_at_their_limit() {
+        for (count, has_note) in [(EXPIRED_MAX - 1, false), (EXPIRED_MAX, true)] {
+            let (mut view, own) = cluster(count).await;
+            view.majority.known = 3;
+            for member in &mut view.members[1..] {
+                (member.state, member.expired) = (Liveness::Down, true);
+                member.name = "db3".parse().unwrap();
+                member.why = WhyView::of(Liveness::Down, None, false);
+            }
+            assert_eq!((absent(&view), expired(&view).is_some()), (None, has_note));
+            view.members[1].addr.set_port(1);
+            let problem = &crate::diagnosis::problems::all(&view, &own, &[])[0];
+            assert!(problem.what.ends_with("no longer counts against the majority"), "{problem:?}");
+            assert!(problem.advice.contains("`phi forget db3`"), "{problem:?}");
         }
     }
 

@@ -147,6 +147,7 @@ fn notes(members: &MembersView, own: &SelfView) -> Vec<String> {
     let insecure = own.insecure_plaintext.then(|| insecure.to_owned());
     let others = [
         size::absent(members),
+        size::expired(members),
         size::note(members, own),
         versions::note(members),
         keys::note(members, own),

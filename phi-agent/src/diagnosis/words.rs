@@ -45,6 +45,9 @@ pub(crate) fn is_missing(member: &MemberView) -> bool {
 /// Why a member is away without a word.
 pub(crate) const MISSING: &str = "not back yet since other hosts restarted, as after a power cut";
 
+/// What it means that a member has expired.
+pub(crate) const EXPIRED: &str = "it no longer counts against the majority";
+
 /// Returns why a member is down, for a person who has never read the documents.
 pub(crate) fn reason(why: &WhyView) -> &str {
     match why.reason() {
@@ -106,6 +109,15 @@ pub(crate) fn time_and_age(at: &str, age_s: f64, is_bound: bool) -> String {
 
 /// Returns what to do about a member that is down or suspect.
 pub(crate) fn advice(member: &MemberView) -> String {
+    let repair = how_to_repair(member);
+    if !member.expired {
+        return repair;
+    }
+    let who = argument(member).unwrap_or_else(|| short_id(&member.id));
+    format!("if it is gone for good, run `phi forget {who}`; otherwise, {repair}")
+}
+
+fn how_to_repair(member: &MemberView) -> String {
     let (ip, port) = (member.addr.ip(), member.addr.port());
     let host = argument(member).map_or_else(|| ip.to_string(), str::to_owned);
     let why = member.why.as_ref();
@@ -200,6 +212,9 @@ fn other_event(kind: EventKind<'_>, event: &EventView, age: &str) -> String {
     let seen = event.majority.map(|it| format!("{} of {} members", it.present, it.known));
     let seen = seen.unwrap_or_default();
     match kind {
+        EventKind::ReasonChanged if event.expired => {
+            format!("{}; {EXPIRED}", event.why.as_ref().map_or("down", new_reason))
+        }
         EventKind::ReasonChanged => event.why.as_ref().map_or("", new_reason).to_owned(),
         EventKind::LinkNotHeard => "this host does not hear it, but others do".to_owned(),
         EventKind::LinkNotHearing => "it does not hear this host, but hears others".to_owned(),

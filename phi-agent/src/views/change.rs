@@ -41,6 +41,9 @@ pub struct EventView {
     /// say that it would be.
     #[serde(flatten)]
     pub why: Option<WhyView>,
+    /// Whether the member has been down for so long that it no longer counts against the majority.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub expired: bool,
     /// The raw φ of its link at that time, if this agent watches it.
     pub phi: Option<f64>,
     /// When this agent noticed the change.
@@ -189,6 +192,7 @@ impl From<&Event> for EventView {
             labels: label_table(&event.labels),
             incarnation: event.incarnation,
             why,
+            expired: event.has_expired,
             phi: event.phi.and_then(finite),
             mono_ns: MonoNs(event.at),
             taken_by,

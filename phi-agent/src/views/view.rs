@@ -72,6 +72,10 @@ pub struct MemberView {
     /// Why it is `down` or `suspect`, if it is.
     #[serde(flatten)]
     pub why: Option<WhyView>,
+    /// Whether it has been down for so long that it no longer counts against the majority. It stays
+    /// listed until it is forgotten, replaced or back.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub expired: bool,
     /// The remaining time that its planned restart may take (s).
     pub back_within_s: Option<f64>,
     /// When that time ends, as wall-clock time for people.
@@ -243,6 +247,7 @@ impl MemberView {
             agent_age_s: member.runs_for.map(seconds),
             incarnation: member.incarnation,
             why: WhyView::of(member.liveness, member.cause.as_ref(), member.unconfirmed),
+            expired: member.has_expired,
             back_within_s: member.back_within.map(seconds),
             back_by: member.back_within.map(|left| wall_after(as_of, left)),
             same_name,

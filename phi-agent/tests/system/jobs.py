@@ -9,6 +9,7 @@ from pathlib import Path
 
 from scheduled_jobs import blocks, scheduled_jobs
 from testbed import Figures, Host, Testbed, testbed, until
+from units import units_after_reboot
 
 EVERY_S, GRACE_S = 25, 5
 LIMIT_S = EVERY_S + GRACE_S
@@ -134,4 +135,4 @@ def declared_jobs(program: Path) -> Figures:
     }
 
 
-JOBS = (declared_jobs, scheduled_jobs)
+JOBS = (declared_jobs, scheduled_jobs, units_after_reboot)

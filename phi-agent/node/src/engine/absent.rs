@@ -104,7 +104,7 @@ impl Absence {
             return (own != Standing::Connected).then_some(Self::CutOff);
         };
         match absent {
-            Absent::Left | Absent::Parted => None,
+            Absent::Expired | Absent::Left | Absent::Parted => None,
             Absent::Remembered | Absent::Missing => Some(Self::NotMet),
             Absent::Away => Some(Self::Away),
             Absent::Down { .. } => Some(match member.known_cause().map(|it| it.reason) {
@@ -136,7 +136,8 @@ pub(super) fn absent_members(node: &Node) -> Vec<AbsentMember> {
             labels: it.labels.clone(),
         })
     });
-    let not_met = node.not_met().map(|it| AbsentMember {
+    let counted = node.not_met().filter(|member| Absent::on_disk(member) != Absent::Expired);
+    let not_met = counted.map(|it| AbsentMember {
         reason: Absence::NotMet,
         id: it.id,
         name: it.name.clone(),

@@ -59,6 +59,7 @@ impl Engine {
         node.set_unresolved_seeds(has_unresolved_seeds);
         node.set_seed_names(seed_names);
         node.set_earlier_setup(setup);
+        node.set_boot(boot.map(|BootId(number)| number));
         if checks_hosts {
             node.become_witness(at.now);
         }

@@ -20,6 +20,8 @@ pub(crate) enum Absent {
     Away,
     /// There is a verdict against it, or it was not back in time.
     Down { was_missing: bool },
+    /// It has been down for so long that it no longer counts. It stays listed for its alarms.
+    Expired,
     /// It has left permanently.
     Left,
     /// This node has left it permanently. It is only an address on the disk, where the next process
@@ -40,12 +42,13 @@ impl Absent {
         }
     }
 
-    /// Decodes an entry that an earlier process has saved. The result is `Remembered`, `Left` or
-    /// `Parted`.
+    /// Decodes an entry that an earlier process has saved. The result is `Remembered`, `Expired`,
+    /// `Left` or `Parted`.
     pub(crate) fn on_disk(saved: &Presence) -> Self {
         match saved.finding {
             Finding::Left { .. } if is_own_word(saved.finding, saved.session) => Self::Left,
             Finding::Left { .. } => Self::Parted,
+            Finding::Down if saved.has_expired() => Self::Expired,
             Finding::Alive | Finding::Away { .. } | Finding::Down => Self::Remembered,
         }
     }
@@ -90,6 +93,17 @@ mod tests {
         assert_eq!(Absent::on_disk(&left), Absent::Left);
         assert_eq!(Absent::on_disk(&up), Absent::Remembered);
         assert_eq!(Absent::on_disk(&encode_parted(up)), Absent::Parted);
+    }
+
+    #[test]
+    fn a_mark_of_expiry_holds_only_for_the_absence_in_which_it_was_made() {
+        let expired = Presence { finding: Finding::Down, ..member(1, 1) }.into_expired();
+        assert_eq!(Absent::on_disk(&expired), Absent::Expired);
+        assert!(!expired.is_single_source());
+        assert_eq!(expired.placed_unless_expired(), member(1, 1).placed);
+        let mut down_again = expired;
+        down_again.incarnation.refutation += 1;
+        assert_eq!(Absent::on_disk(&down_again), Absent::Remembered);
     }
 
     #[test]

@@ -19,7 +19,7 @@ pub enum Change {
         /// The other member.
         by: NodeId,
     },
-    /// The member is still down, but more is known about its host now.
+    /// The member is still down, but more is known about its host now, or it has stopped counting.
     Reason,
     /// The member started again before any observer missed it.
     Restarted,

@@ -217,6 +217,9 @@ pub struct Event {
     /// Whether it is down but no other member could confirm it.
     #[doc(hidden)]
     pub unconfirmed: bool,
+    /// Whether it has been down for so long that it no longer counts against the majority.
+    #[doc(hidden)]
+    pub has_expired: bool,
 }
 
 /// Why a member cannot be forgotten.

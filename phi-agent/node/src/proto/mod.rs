@@ -142,7 +142,7 @@ pub(crate) use hosts::results::{CheckResults, is_uncheckable};
 pub(crate) use io::{Fault, ForgetError, Heard, LISTENED_MAX, Memory, SEEDS_MAX, SeedState};
 #[cfg(feature = "sim")]
 pub(crate) use membership::TOMBSTONES_KEPT;
-pub(crate) use membership::{FORGET_EPHEMERAL, Setup};
+pub(crate) use membership::{FORGET_EPHEMERAL, Inventories, Inventory, Setup};
 #[cfg(feature = "sim")]
 pub(crate) use node::CONFIRMATION_WAIT;
 #[cfg(test)]
@@ -170,6 +170,7 @@ pub(crate) mod internal {
         Fault, ForgetError, Heard, LISTENED_MAX, Memory, REMEMBERED_MAX, SEEDS_MAX, SeedState,
     };
     pub use super::membership::Setup;
+    pub use super::membership::forget::EXPIRED_MAX;
     #[cfg(feature = "sim")]
     pub use super::mocks::{Mocks, Transmit};
     pub use super::node::{CONFIRMATION_WAIT, NodeControl};

@@ -149,6 +149,11 @@ impl Whereabouts {
         debug_assert!(!self.refused.contains(&seen.at), "an address cannot pass and refuse");
     }
 
+    /// Returns whether the last check has passed at `ip`.
+    pub(super) fn is_home(&self, ip: IpAddr) -> bool {
+        self.home == Some(ip)
+    }
+
     /// Returns whether the choice was made without an answer from the agent's address.
     pub(super) const fn is_provisional(&self) -> bool {
         self.chosen_for.is_none()

@@ -6,7 +6,8 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
-use crate::proto::{Liveness, Node, Standing, Suspicion};
+use crate::proto::{Liveness, Node, Standing, Suspicion, reach};
+use crate::wire::service::Service;
 use crate::wire::{Cause, Presence};
 
 /// While members come and go, no neighbour may ever know exactly the same ones. An agent that has
@@ -14,11 +15,13 @@ use crate::wire::{Cause, Presence};
 const CATCH_UP_MAX: u32 = 10;
 /// An agent that has met nobody after so many intervals is not starting any more, but cut off.
 const START_MAX: u32 = 5;
-/// After a restart of all agents, only a member itself knows its services. An agent waits so many
-/// intervals for the members that it remembers, …
+/// After a restart of all agents, only a member itself knows whether its servers serve. An agent
+/// waits so many intervals for the members that it remembers, …
 const WAIT_IN_MINORITY: u32 = 30;
 /// … and so many once it has a majority, because it then knows most servers.
 const WAIT_IN_MAJORITY: u32 = 5;
+/// It then waits up to so many for the witnesses to try the servers that it knows from its disk.
+const WAIT_FOR_WITNESSES: u32 = 15;
 
 /// Why an agent's levels and lists may be wrong.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -81,8 +84,10 @@ impl CatchUp {
     pub(crate) fn on_restored(&mut self, node: &Node) {
         // An earlier process has already waited for these in vain.
         let was_missing = |member: &Presence| member.cause.as_ref().is_some_and(Cause::is_missing);
-        self.awaited =
-            node.not_met().filter(|member| !was_missing(member)).map(|it| it.id).collect();
+        let is_awaited = |member: &&Presence| {
+            !was_missing(member) || node.records().has_server_on_disk(member.id)
+        };
+        self.awaited = node.not_met().filter(is_awaited).map(|member| member.id).collect();
     }
 
     pub(super) const fn is_starting(&self) -> bool {
@@ -121,6 +126,9 @@ impl CatchUp {
             return false;
         }
         let (since, wait) = match node.judges_since() {
+            Some(since) if self.awaited.iter().any(|id| awaits_witnesses(*id, node)) => {
+                (since, WAIT_FOR_WITNESSES)
+            }
             Some(since) => (since, WAIT_IN_MAJORITY),
             None => (self.cut_at, WAIT_IN_MINORITY),
         };
@@ -169,7 +177,25 @@ fn intervals(count: u32, node: &Node) -> Duration {
 /// Returns whether `node` knows the services of a member that it remembers, or that it is gone.
 fn is_accounted_for(id: NodeId, node: &Node) -> bool {
     let Some(member) = node.member(id) else { return !node.has_not_met(id) };
-    member.state.liveness == Liveness::Left || node.records().get(id).is_some()
+    // A recalled record must not shorten the wait: it lists a server only if too few remain.
+    let has_record = node.records().get(id).is_some() && !node.records().is_recalled(id);
+    member.state.liveness == Liveness::Left || has_record
+}
+
+/// Returns whether the list of all services may still lack those of an absent host. A program that
+/// follows alarms would take that for their end.
+pub(super) fn awaits_disk(node: &Node, now: Timestamp) -> bool {
+    let is_in_time = |since: Timestamp| now < since + intervals(WAIT_FOR_WITNESSES, node);
+    node.judges_since().is_some_and(is_in_time) && node.records().has_services_on_disk()
+}
+
+/// Returns whether only a disk knows a server of `id`, and it is still open whether that answers.
+fn awaits_witnesses(id: NodeId, node: &Node) -> bool {
+    let records = node.records();
+    let Some(record) = records.get(id) else { return records.has_server_on_disk(id) };
+    let content = &record.body.content;
+    let is_untried = node.member(id).is_some_and(|host| reach::of(host, None, records).is_none());
+    content.is_recalled && content.services.iter().any(Service::has_served) && is_untried
 }
 
 fn has_caught_up(node: &Node) -> bool {

@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use super::maintenance::Remembered;
 use super::saved::{Lost, Saved};
-use crate::wire::record::Content;
+use crate::wire::record::{Content, Version};
 use crate::wire::service::{Awaits, Service, ServiceReason, ServiceState};
 
 /// The last record of an earlier process.
 #[derive(Clone, Debug, Default)]
 pub(super) struct LastRecord {
+    pub(super) version: Version,
     pub(super) services: Vec<Service>,
     /// The length of the maintenance that the process announced for its host.
     pub(super) back_within: Option<Duration>,
@@ -20,9 +21,10 @@ pub(super) struct LastRecord {
 }
 
 impl LastRecord {
-    pub(super) fn new(content: Content, age: Option<Duration>) -> Self {
+    pub(super) fn new(content: Content, version: Version, age: Option<Duration>) -> Self {
         let back_within = content.back_within_s.map(|seconds| Duration::from_secs(seconds.into()));
-        Self { services: content.services, back_within, is_unsaved: content.is_unsaved, age }
+        let Content { services, is_unsaved, .. } = content;
+        Self { version, services, back_within, is_unsaved, age }
     }
 
     /// Returns what is left of the maintenance of `service`, and of that of its host.

@@ -84,7 +84,7 @@ impl Layer {
         if let Some(reminder) = node.take_inherited() {
             // A neighbour that comes late has been cut off, and may have missed the end.
             let age = reminder.age.filter(|_| caught_up_for < Some(REMINDERS_WITHIN));
-            self.registry.inherit(&LastRecord::new(reminder.content, age), at);
+            self.registry.inherit(&LastRecord::new(reminder.content, reminder.version, age), at);
         }
         let has_members = node.members().next().is_some();
         let lag = if has_members { REMINDER_LAG } else { Duration::ZERO };
@@ -95,6 +95,7 @@ impl Layer {
             self.registry.on_member(now);
         }
         self.registry.judge(now);
+        self.registry.date_results(|| node.records().own_version());
         let Some(services) = self.registry.take_news(now) else {
             node.count_down_maintenance(|name| self.registry.maintenance_s(name, now));
             return false;

@@ -5,7 +5,7 @@
 
 use phi_core::Timestamp;
 
-use super::catch_up::{CatchUp, Stale};
+use super::catch_up::{CatchUp, Stale, awaits_disk};
 use super::freshness::{Basis, Freshness};
 use super::ground::Ground;
 use super::unheard::Unheard;
@@ -68,7 +68,9 @@ impl Readiness<'_> {
 
     /// Returns `current` of the API, which must not contradict a list that is still starting.
     pub(crate) fn for_clients(self) -> bool {
-        self.for_services() && self.is_behind() != Some(Stale::Starting)
+        self.for_services()
+            && self.is_behind() != Some(Stale::Starting)
+            && !awaits_disk(self.node, self.now)
     }
 
     /// Returns whether a `Cluster` knows the members for which `joined` must wait.

@@ -16,6 +16,7 @@ use super::report::{Beat, EVERY_USUAL, Reporter, ServiceError, Source};
 use super::saved::{BootId, Calendar, Saved};
 use super::sources::Watch;
 use crate::ident::Name;
+use crate::wire::record::Version;
 use crate::wire::service::{SERVICES_MAX, Service, ServiceReason, ServiceState};
 
 /// Between two looks at the services. A late look shows that this process did not run.
@@ -50,6 +51,8 @@ pub(crate) struct Registry {
     pub(super) blames_silence: bool,
     /// The present boot of this host, where the system tells.
     pub(crate) boot: Option<BootId>,
+    /// The time within which the agent will be back, once it is stopping.
+    pub(crate) back_within: Option<Duration>,
     /// The latest reading of both clocks.
     pub(super) calendar: Calendar,
     /// The checks to make.
@@ -108,7 +111,7 @@ impl Registry {
                 self.has_news |= entry.remind(remembered, calendar);
             }
             if let Watch::Job(job) = &mut entry.watch {
-                job.remind(service, last.is_unsaved);
+                job.remind(service, last.version, last.is_unsaved);
                 self.has_news = true;
             } else if last.is_unsaved && service.reason.state() != ServiceState::Down {
                 entry.watch.doubt_disk(service.reason != ServiceReason::Maintenance);
@@ -324,6 +327,19 @@ impl Registry {
         self.entries.values_mut().for_each(Entry::reset_changes);
     }
 
+    /// Records that no result since the last call is in the own record of this `version`.
+    pub(super) fn date_results(&mut self, version: impl FnOnce() -> Version) {
+        if !self.has_news {
+            return;
+        }
+        let version = version();
+        for entry in self.entries.values_mut() {
+            if let Watch::Job(job) = &mut entry.watch {
+                job.date_result(version);
+            }
+        }
+    }
+
     /// Returns what to publish, if that or what to save has changed since the last call.
     pub(super) fn take_news(&mut self, now: Timestamp) -> Option<Vec<Service>> {
         let all = || self.entries.values().map(|entry| entry.service(now)).collect();
@@ -331,10 +347,13 @@ impl Registry {
     }
 
     pub(crate) fn save(&self, calendar: Calendar) -> Vec<Saved> {
-        self.entries
-            .values()
-            .map(|entry| Saved { boot: self.boot, ..entry.save(calendar) })
-            .collect()
+        let save = |entry: &Entry| {
+            let reports = entry.watch.reports();
+            let awaited =
+                reports.and_then(|reports| reports.awaited(self.back_within, calendar.now));
+            Saved { boot: self.boot, awaited, ..entry.save(calendar) }
+        };
+        self.entries.values().map(save).collect()
     }
 
     /// Returns φ of each service that is up or silent.

@@ -35,6 +35,10 @@ pub struct Beat {
     pub is_evidence: bool,
     /// How long ago the check began whose failure it reports. Zero if the reporter does not say.
     pub check_age: Duration,
+    /// How long its reporter has been running. Zero if it does not say.
+    pub running_for: Duration,
+    /// Whether the shutdown of the host may have stopped it, so that the next boot must start it.
+    pub is_in_shutdown: bool,
     /// Whether its reporter ends with this report.
     pub is_last: bool,
     /// How the program of its reporter has ended, if it has. Only a declared job needs that.
@@ -121,6 +125,8 @@ impl Beat {
             message: String::new(),
             is_evidence: true,
             check_age: Duration::ZERO,
+            running_for: Duration::ZERO,
+            is_in_shutdown: false,
             is_last: false,
             program_end: None,
         }

@@ -10,6 +10,7 @@ use super::address::Whereabouts;
 use super::job_times::{LastSuccess, millis};
 use super::report::{EVERY_USUAL, Reporter, TIME_MAX};
 use crate::ident::Name;
+use crate::wire::record::Version;
 use crate::wire::service::ServiceReason;
 
 /// One entry of the file of services. Version 0.2.0 wrote only the first four fields.
@@ -69,8 +70,13 @@ pub(crate) struct Saved {
     /// The last success of that job. Version 0.12.0 did not save this either.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) last_success: Option<LastSuccess>,
+    /// The newest record of this member when that job last succeeded, or was first declared.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) cleared_after: Option<Version>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) reboot: Option<SavedReboot>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) awaited: Option<Awaited>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) passed: Option<SavedPass>,
     /// Whether a floor may list it. A restart of its agent must not shorten that list either.
@@ -82,6 +88,15 @@ pub(crate) struct Saved {
     /// Whether that was an earlier boot, so that its server has stopped since.
     #[serde(skip)]
     pub(super) has_rebooted: bool,
+}
+
+/// That a shutdown has stopped a service, which must be back after the boot.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct Awaited {
+    /// How long it has for that, from the start of the agent.
+    pub(super) within: Duration,
+    /// Whether that boot has taken place.
+    pub(super) has_booted: bool,
 }
 
 /// A number that differs for each boot of a host.
@@ -110,7 +125,7 @@ pub(super) enum Lost {
 /// That a declared check has passed at least once.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct SavedPass {
-    /// The digest of the declaration. Any other one begins from nothing.
+    /// The digest of the declaration. The failed checks of any other one are no evidence at first.
     pub(super) declaration: u64,
     pub(super) at: Whereabouts,
 }
@@ -177,12 +192,13 @@ impl Saved {
         if u64::try_from(whole.len()).is_ok_and(|len| len < Self::FILE_BYTES_MAX) {
             return Ok(whole);
         }
-        // The longest files have no room for these fields. The length only limits a wrong clock,
-        // and only the list to route by needs the others.
+        // The longest files have no room for these fields. The first two only guard against a wrong
+        // clock and an old disk, and only the list to route by needs the others.
         let shorten = |service: &Self| Self {
             back_within_s: None,
+            cleared_after: None,
             fallback: false,
-            boot: None,
+            boot: service.boot.filter(|_| service.awaited.is_some()),
             port_state: None,
             ..service.clone()
         };
@@ -213,7 +229,9 @@ impl Saved {
             job: false,
             failed: None,
             last_success: None,
+            cleared_after: None,
             reboot: None,
+            awaited: None,
             passed: None,
             fallback: false,
             boot: None,

@@ -156,13 +156,12 @@ impl<'a> Seen<'a> {
 
     /// Returns whether it served at the last news, and no verdict or maintenance has ended that.
     fn may_serve(self) -> bool {
-        use ServiceReason::{AgentAbsent, Alive, CutOff, Outdated, Suspect};
+        use ServiceReason::{AgentAbsent, CutOff, Outdated, Suspect};
         let Self { written, reason, .. } = self;
-        let has_served = written.reason == Alive || written.is_fallback || self.awaits_news();
         // Any other reason is a conclusion about the host or the service.
         let is_open =
             reason == written.reason || matches!(reason, AgentAbsent | CutOff | Outdated | Suspect);
-        has_served && is_open && !self.records.is_in_maintenance(self.id)
+        written.has_served() && is_open && !self.records.is_in_maintenance(self.id)
     }
 
     fn is_unconfirmed(self) -> bool {

@@ -12,6 +12,7 @@
 //! | [`Lookup`] | order to forget start 0, which no member has |
 //! | [`Hearsay`] | vouch for start 0, which no member has |
 //! | [one source](super::Presence::is_single_source) | presence that was placed in start 0 |
+//! | [expiry](super::Presence::has_expired) | the same, with a refutation above the member's |
 //! | [`SharedProof`] | notice about id 0, which no member has |
 //!
 //! A tag starts the padding. If the extension has a value, one byte with its length and the value

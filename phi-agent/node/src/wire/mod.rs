@@ -150,6 +150,7 @@
 //! 20    Empty. It says that the member's disk refuses the changes of its services.
 //! 22    Whether the member still reaches absent hosts and their ports. Only routing uses it.
 //! 23    One bit for each service that is up, but has closed its port. The first has the lowest.
+//! 24    A whole record, which another member has recalled from its disk. It is the only field.
 //!
 //! packet field
 //! 10    Limits a pull to some parts of the digest. Only members that send field 11 get it.

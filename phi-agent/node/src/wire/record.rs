@@ -7,6 +7,7 @@ use std::net::SocketAddr;
 use std::num::NonZeroU16;
 
 use bincode::{Decode, Encode};
+use serde::{Deserialize, Serialize};
 
 use super::body::{self, DecodeBodyError};
 use super::bounded::{Labels, List};
@@ -36,12 +37,29 @@ const RESERVED_BYTES: usize = 3_300;
 /// The most bytes of one service next to its name and its message.
 const SERVICE_BYTES: usize = 17;
 
+/// The only field of a recalled record, which holds all others. So version 0.14.0 sees no services
+/// in it, and the original takes precedence in the order of bytes.
+const RECALLED: u8 = 24;
+
 type Fields = Vec<(u8, Vec<u8>)>;
 /// The details of a service: finer reason, evidence, port, maintenance and message.
 type Details = (u8, Option<bool>, u16, u32, Vec<u8>);
 
 /// Orders the records of one member.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
+#[derive(
+    Clone,
+    Copy,
+    Debug,
+    Default,
+    PartialEq,
+    Eq,
+    PartialOrd,
+    Ord,
+    Encode,
+    Decode,
+    Serialize,
+    Deserialize,
+)]
 pub(crate) struct Version {
     pub(crate) incarnation: Incarnation,
     pub(crate) counter: u32,
@@ -85,6 +103,8 @@ pub(crate) struct Content {
     pub(crate) is_unsaved: bool,
     /// The address of its host, if NAT makes others see it at another one.
     pub(crate) local_addr: Option<SocketAddr>,
+    /// Whether it comes from the disk of another member, and so may be out of date.
+    pub(crate) is_recalled: bool,
 }
 
 /// What gives way in a record that would be too long. That takes dozens of services with long names
@@ -169,6 +189,7 @@ impl Content {
             && self.normal_loss_ppm.is_none()
             && !self.is_unsaved
             && self.local_addr.is_none()
+            && !self.is_recalled
             && self.has_no_evidence()
     }
 
@@ -208,7 +229,30 @@ impl Content {
         }
     }
 
+    /// Returns the part that other members save.
+    ///
+    /// The output of checks may have secrets. And a disk cannot say whether a failure still holds,
+    /// or how much of the maintenance of a service is left.
+    pub(crate) fn to_inventory(&self) -> Self {
+        let lasting_part = |service: &Service| Service {
+            message: String::new(),
+            failed: None,
+            maintenance_s: 0,
+            ..service.clone()
+        };
+        Self {
+            agent: self.agent.clone(),
+            services: self.services.iter().map(lasting_part).collect(),
+            is_reached: self.is_reached,
+            in_maintenance: self.in_maintenance,
+            ..Self::default()
+        }
+    }
+
     pub(crate) fn encode(&self) -> Vec<u8> {
+        if self.is_recalled {
+            return bytes(&vec![(RECALLED, self.to_inventory().encode())]);
+        }
         let mut all = [Room::ForAll, Room::NoMessages, Room::NoReaches]
             .into_iter()
             .map(|room| self.encode_with(room));
@@ -255,9 +299,18 @@ impl Content {
     }
 
     pub(crate) fn decode(bytes: &[u8]) -> Result<Self, DecodeBodyError> {
+        let fields = body::decode::<Fields>(bytes)?;
+        if let [(RECALLED, inner)] = fields.as_slice() {
+            let inventory = Self::from_fields(body::decode(inner)?)?.to_inventory();
+            return Ok(Self { is_recalled: true, ..inventory });
+        }
+        Self::from_fields(fields)
+    }
+
+    fn from_fields(fields: Fields) -> Result<Self, DecodeBodyError> {
         let (mut content, mut details) = (Self::default(), Vec::<Details>::new());
         let mut extras = List::<Extra, SERVICES_MAX>::default();
-        for (kind, value) in body::decode::<Fields>(bytes)? {
+        for (kind, value) in fields {
             match kind {
                 1 => content.agent = Some(body::decode(&value)?),
                 2 => content.labels = Some(body::decode(&value)?),
@@ -537,6 +590,7 @@ mod tests {
             is_last: true,
             normal_loss_ppm: Some(100_000),
             local_addr: Some(([u16::MAX; 8], u16::MAX).into()),
+            is_recalled: false,
         };
         content.set_link_reports(
             LinkReport::decode((id, 2, !0, !0, !0, !0)).map(|it| vec![it; 16]).unwrap(),

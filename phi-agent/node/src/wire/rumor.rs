@@ -247,6 +247,27 @@ impl Presence {
         Self { placed: Self::SINGLE_SOURCE, ..self.clone() }
     }
 
+    /// Returns the value of `placed` that marks a member that has expired. It names the refutation,
+    /// because version 0.14.0 passes the mark on even after the member has returned.
+    const fn expiry_mark(&self) -> Incarnation {
+        Incarnation { start: 0, refutation: self.incarnation.refutation.saturating_add(1) }
+    }
+
+    /// Returns whether it is down, and no longer counts against the majority.
+    pub(crate) fn has_expired(&self) -> bool {
+        self.finding == Finding::Down && self.placed == self.expiry_mark()
+    }
+
+    /// Returns it with that mark.
+    pub(crate) fn into_expired(self) -> Self {
+        Self { placed: self.expiry_mark(), ..self }
+    }
+
+    /// Returns `placed` without a mark of expiry, which must not outlast this absence.
+    pub(crate) fn placed_unless_expired(&self) -> Incarnation {
+        if self.has_expired() { Incarnation::of_start(self.incarnation.start) } else { self.placed }
+    }
+
     /// Returns it as bytes, for a file.
     ///
     /// # Errors

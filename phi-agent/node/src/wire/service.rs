@@ -180,6 +180,11 @@ impl Service {
         self.is_job() && matches!(self.reason.state(), ServiceState::Down)
     }
 
+    /// Returns whether it served at the last news, so that a list may have it.
+    pub(crate) const fn has_served(&self) -> bool {
+        matches!(self.reason, ServiceReason::Alive) || self.is_fallback || self.was_up
+    }
+
     /// Returns the port that witnesses try. They connect only to the member's address, where
     /// another server may have the port of a service that listens elsewhere.
     pub(crate) fn witnessed_port(&self) -> Option<NonZeroU16> {

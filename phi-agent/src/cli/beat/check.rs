@@ -16,7 +16,7 @@ use super::output::Output;
 use super::report::Report;
 use super::reporter::Reporter;
 use super::streak::{Outcome, Streak};
-use super::{BeatArgs, system, tree};
+use super::{BeatArgs, shutdown, system, tree};
 use crate::cli::exit::Exit;
 use crate::cli::limited::{self, Group};
 use crate::cli::signal::Signals;
@@ -75,7 +75,8 @@ pub(super) async fn run(command: &str, args: &BeatArgs, reporter: Reporter) -> R
         () = beating => {}
     }
     reporter.set_message("");
-    reporter.finish(Report::of(ServiceReason::Ended), async {}).await;
+    let report = shutdown::classify(Report::of(ServiceReason::Ended)).await;
+    reporter.finish(report, async {}).await;
     Ok(())
 }
 

@@ -16,6 +16,7 @@ mod pulse;
 mod report;
 mod reporter;
 mod sentinel;
+mod shutdown;
 mod streak;
 #[cfg_attr(all(target_os = "linux", not(phi_portable)), path = "linux.rs")]
 #[cfg_attr(any(not(target_os = "linux"), phi_portable), path = "portable.rs")]

@@ -23,7 +23,7 @@ use super::pulse::Pulse;
 use super::report::Report;
 use super::reporter::Reporter;
 use super::tree::{Change, Tree};
-use super::{BeatArgs, FLUSH_MAX, system};
+use super::{BeatArgs, FLUSH_MAX, shutdown, system};
 use crate::cli::exit::{Exit, warn};
 use crate::cli::stderr;
 
@@ -50,7 +50,11 @@ pub(super) async fn run(args: &BeatArgs) -> Exit {
     let status = program.watch().await;
     let ending = program.wind_up(status).await;
     let leftovers = program.warning_of_leftovers(ending);
-    let taken_as = program.finish(ending.report(leftovers.is_none())).await;
+    let mut report = ending.report(leftovers.is_none());
+    if ending == Ending::Stopped {
+        report = shutdown::classify(report).await;
+    }
+    let taken_as = program.finish(report).await;
     // They do not change the result of a job, and cron would mail the warning.
     if let Some(warning) = leftovers.filter(|_| taken_as != Some(TakenAs::Job)) {
         stderr::warn(&warning);

@@ -12,6 +12,8 @@ pub(super) struct Report {
     pub(super) code: u8,
     /// Whether the service itself has failed, so that it may be replaced.
     pub(super) is_evidence: bool,
+    /// Whether the shutdown of the host may have stopped it.
+    pub(super) is_in_shutdown: bool,
     /// The time that the program has asked for, in addition to `--grace`.
     pub(super) extension: Duration,
     /// When the check began, if its failure is the evidence.
@@ -20,7 +22,14 @@ pub(super) struct Report {
 
 impl Report {
     pub(super) const fn of(reason: ServiceReason) -> Self {
-        Self { reason, code: 0, is_evidence: false, extension: Duration::ZERO, check_began: None }
+        Self {
+            reason,
+            code: 0,
+            is_evidence: false,
+            is_in_shutdown: false,
+            extension: Duration::ZERO,
+            check_began: None,
+        }
     }
 
     pub(super) const fn evidence(reason: ServiceReason) -> Self {

@@ -97,6 +97,9 @@ impl Reporter {
             newest.reason = report.reason;
             newest.code = (report.code != 0).then_some(report.code);
             newest.evidence = report.is_evidence.then_some(true);
+            if report.is_in_shutdown {
+                newest.mark_shutdown();
+            }
             newest.check_age_s = check_age.map(|age| Duration::from(age).as_secs_f64());
             newest.grace_s = grace.map(|grace| grace.as_secs_f64());
         });
@@ -131,8 +134,10 @@ async fn deliver(
     mut reports: watch::Receiver<BeatRequest>,
     contact: watch::Sender<Contact>,
 ) {
+    let started = clock::now();
     loop {
-        let report = reports.borrow_and_update().clone();
+        let mut report = reports.borrow_and_update().clone();
+        report.running_for = report.port.map(|_| clock::now() - started);
         let failure = match link.send(&report).await {
             Ok(taken_as) => {
                 contact.send_modify(|contact| contact.on_taken(taken_as));

@@ -71,6 +71,7 @@ mod tests {
             cause: None,
             back_within: None,
             unconfirmed: false,
+            has_expired: false,
         }
     }
 

@@ -126,6 +126,9 @@ pub struct MemberObservation {
     /// confirm it.
     #[doc(hidden)]
     pub unconfirmed: bool,
+    /// Whether it has been down for so long that it no longer counts against the majority.
+    #[doc(hidden)]
+    pub has_expired: bool,
     /// Why it is down or suspect, as far as this node knows.
     pub cause: Option<Cause>,
     /// How much longer it may be away, if it is.
@@ -200,6 +203,7 @@ impl SelfObservation {
             lasted: now - self.started,
             runs_for: Some(now - self.started),
             unconfirmed: false,
+            has_expired: false,
             cause: None,
             back_within: None,
             suspicion: Suspicion::NONE,
@@ -264,6 +268,7 @@ impl MemberObservation {
             lasted: member.lasted(now),
             runs_for: member.runs_for(now),
             unconfirmed: member.unconfirmed,
+            has_expired: member.has_expired(),
             cause: member.known_cause().cloned(),
             back_within: member.back_within(now),
             suspicion: node.suspicion(member.id, now),

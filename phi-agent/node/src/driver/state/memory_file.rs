@@ -4,12 +4,16 @@
 //! 89ab…            checksum of the rest
 //! 1797924000.25    when it was written, in seconds since 1970
 //! AbCd…            one member per line
+//! ~ AbCd…          a member that has expired, after a tombstone that only 0.14.0 believes
 //! - 4f2a… 3.0      a forgotten member, with its last incarnation
 //! + 7c01… 10.0.0.2:16180        the address at which a handshake has shown a member to be
+//! @ 917            the boot of this host in which the next lines were saved
+//! * 7c01… 3.0 12 AbCd…          the services of a member, with the version of its record
 //! = phi 1f2e3d4c db1:16180      the cluster, the ids of the keys, and the seeds
 //! ```
 //!
-//! Versions up to 0.4.0 wrote no last line, and versions up to 0.7.0 no addresses.
+//! Versions up to 0.4.0 wrote no last line, versions up to 0.7.0 no addresses, and versions up to
+//! 0.14.0 neither expired members nor services.
 
 use std::fmt::Write as _;
 use std::net::SocketAddr;
@@ -20,11 +24,15 @@ use base64::engine::general_purpose::STANDARD;
 use sha2::{Digest, Sha256};
 
 use crate::ident::{Incarnation, KeyId, NodeId};
-use crate::proto::{MembersMax, Memory, Setup};
+use crate::proto::{Inventories, Inventory, MembersMax, Memory, Setup};
+use crate::wire::record::Version;
 use crate::wire::{Finding, Presence, Span};
 
 /// The largest valid file (bytes). Each member takes less than a datagram.
 pub(crate) const BYTES_MAX: u64 = 2 * 1_200 * MembersMax::MAX as u64;
+
+/// A file of this length gets no more services (bytes). That takes about 5,000 hosts.
+const INVENTORIES_UNTIL: usize = 4 << 20;
 
 /// A [`Memory`] as the lines of its file. They take a third of the room.
 #[derive(Debug, PartialEq, Eq)]
@@ -36,7 +44,12 @@ pub(crate) struct Lines {
 impl Lines {
     pub(crate) fn new(memory: &Memory, setup: &Setup) -> Self {
         let mut text = String::new();
-        for bytes in memory.members.iter().filter_map(|member| member.to_bytes().ok()) {
+        for member in &memory.members {
+            let Ok(bytes) = member.to_bytes() else { continue };
+            // After a rollback, 0.14.0 would count it again. The tombstone makes all forget it.
+            if member.has_expired() {
+                let _ = write!(text, "- {} {}\n~ ", member.id, member.incarnation);
+            }
             STANDARD.encode_string(bytes, &mut text);
             text.push('\n');
         }
@@ -47,6 +60,7 @@ impl Lines {
         for (id, addr) in &setup.verified {
             let _ = writeln!(text, "+ {id} {addr}");
         }
+        write_inventories(&setup.inventories, &mut text);
         let keys: Vec<String> = setup.keys.iter().map(KeyId::to_string).collect();
         let _ = write!(text, "= {} {}", setup.cluster, keys.join(","));
         text.extend(setup.seeds.iter().flat_map(|seed| [" ", seed]));
@@ -58,6 +72,19 @@ impl Lines {
     pub(crate) fn file(&self, now: SystemTime) -> String {
         let lines = format!("{}\n{}", since_1970(now).as_secs_f64(), self.text);
         format!("{}\n{lines}", checksum(lines.as_bytes()))
+    }
+}
+
+fn write_inventories(inventories: &Inventories, text: &mut String) {
+    if let Some(boot) = inventories.boot.filter(|_| !inventories.of_hosts.is_empty()) {
+        let _ = writeln!(text, "@ {boot}");
+    }
+    for (id, Inventory { version, bytes }) in &inventories.of_hosts {
+        if text.len() >= INVENTORIES_UNTIL {
+            return;
+        }
+        let Version { incarnation, counter } = version;
+        let _ = writeln!(text, "* {id} {incarnation} {counter} {}", STANDARD.encode(bytes));
     }
 }
 
@@ -79,6 +106,7 @@ pub(crate) fn parse(text: &str, now: SystemTime) -> Option<Remembered> {
     let written = Duration::try_from_secs_f64(written.parse().ok()?).ok()?;
     let ago = since_1970(now).saturating_sub(written);
     let member = |line: &str| {
+        let line = line.strip_prefix("~ ").unwrap_or(line);
         let mut member = Presence::from_bytes(&STANDARD.decode(line).ok()?).ok()?;
         // The age of a down member decides when it stops counting, and all hosts may have been off.
         if !matches!(member.finding, Finding::Alive | Finding::Down) {
@@ -89,10 +117,13 @@ pub(crate) fn parse(text: &str, now: SystemTime) -> Option<Remembered> {
         }
         Some(member)
     };
-    let memory = Memory {
+    let mut memory = Memory {
         members: members.lines().filter_map(member).take(MembersMax::MAX).collect(),
         forgotten: members.lines().filter_map(forgotten).collect(),
     };
+    for expired in memory.members.iter().filter(|member| member.has_expired()) {
+        memory.forgotten.retain(|(id, _)| *id != expired.id);
+    }
     Some(Remembered { memory, setup: setup(members) })
 }
 
@@ -103,7 +134,21 @@ fn setup(text: &str) -> Option<Setup> {
     let key = |id| u32::from_str_radix(id, 16).ok().map(KeyId::from_bits);
     let keys = words.next()?.split(',').map(key).collect::<Option<_>>()?;
     let verified = text.lines().filter_map(verified).take(MembersMax::MAX).collect();
-    Some(Setup { cluster, keys, seeds: words.map(str::to_owned).collect(), verified })
+    let inventories = Inventories {
+        boot: text.lines().find_map(|line| line.strip_prefix("@ ")?.parse().ok()),
+        of_hosts: text.lines().filter_map(inventory).take(MembersMax::MAX).collect(),
+    };
+    Some(Setup { cluster, keys, seeds: words.map(str::to_owned).collect(), verified, inventories })
+}
+
+/// Returns the services of a member, if this line has them.
+fn inventory(line: &str) -> Option<(NodeId, Inventory)> {
+    let mut words = line.strip_prefix("* ")?.split(' ');
+    let id = words.next()?.parse().ok()?;
+    let incarnation = incarnation(words.next()?)?;
+    let version = Version { incarnation, counter: words.next()?.parse().ok()? };
+    let bytes = STANDARD.decode(words.next()?).ok()?;
+    Some((id, Inventory { version, bytes }))
 }
 
 /// Returns the verified address in this line, if it has one.
@@ -115,10 +160,12 @@ fn verified(line: &str) -> Option<(NodeId, SocketAddr)> {
 /// Returns the forgotten member in this line, if it has one.
 fn forgotten(line: &str) -> Option<(NodeId, Incarnation)> {
     let (id, last) = line.strip_prefix("- ")?.split_once(' ')?;
-    let (start, refutation) = last.split_once('.')?;
-    let incarnation =
-        Incarnation { start: start.parse().ok()?, refutation: refutation.parse().ok()? };
-    Some((id.parse().ok()?, incarnation))
+    Some((id.parse().ok()?, incarnation(last)?))
+}
+
+fn incarnation(text: &str) -> Option<Incarnation> {
+    let (start, refutation) = text.split_once('.')?;
+    Some(Incarnation { start: start.parse().ok()?, refutation: refutation.parse().ok()? })
 }
 
 fn since_1970(time: SystemTime) -> Duration {
@@ -148,7 +195,10 @@ pub(crate) mod tests {
         let seeds = ["db1:16180", "[::1]:7"].map(str::to_owned).into();
         let verified =
             [(NodeId::from_bits(1), "[fe80::1%2]:7".parse().expect("an address"))].into();
-        Setup { cluster: "staging".parse().expect("a name"), keys, seeds, verified }
+        let version = Version { incarnation: Incarnation::of_start(2), counter: 5 };
+        let of_hosts = [(NodeId::from_bits(1), Inventory { version, bytes: vec![0] })].into();
+        let inventories = Inventories { boot: Some(7), of_hosts };
+        Setup { cluster: "staging".parse().expect("a name"), keys, seeds, verified, inventories }
     }
 
     /// Goal: what is written comes back. A member that has left ages on the disk, and one that is
@@ -169,6 +219,48 @@ pub(crate) mod tests {
         assert_eq!(parse(&text, at(0)), Some(all), "the clock of the host was reset");
     }
 
+    /// Method: 0.14.0 reads a tombstone after `- `, and a member from a line of pure Base64.
+    #[test]
+    fn an_expired_member_comes_back_and_is_forgotten_only_after_a_rollback() {
+        let expired = Presence { finding: Finding::Down, ..member(1, 7) }.into_expired();
+        let written = Memory { members: vec![expired.clone()], ..memory(0) };
+        let text = Lines::new(&written, &setup()).file(SystemTime::UNIX_EPOCH);
+        assert_eq!(parse(&text, SystemTime::UNIX_EPOCH).expect("valid").memory, written);
+        let lines = || text.lines().skip(2);
+        assert!(lines().all(|line| STANDARD.decode(line).is_err()));
+        assert_eq!(lines().find_map(forgotten), Some((expired.id, expired.incarnation)));
+    }
+
+    #[test]
+    fn a_thousand_hosts_with_sixteen_services_take_less_than_a_mebibyte() {
+        use crate::wire::record::Content;
+        use crate::wire::service::{Service, ServiceReason};
+
+        let service = |number: u16| Service {
+            port: std::num::NonZeroU16::new(8_000 + number),
+            is_declared: true,
+            message: "x".repeat(40),
+            ..Service::new(format!("checkout-{number:02}").parse().unwrap(), ServiceReason::Alive)
+        };
+        let content = Content {
+            agent: "0.15.0".parse().ok(),
+            services: (0..16).map(service).collect(),
+            ..Content::default()
+        };
+        let (mut memory, mut setup) = (memory(1_000), setup());
+        for (number, member) in (0_u128..).zip(&mut memory.members) {
+            member.id = NodeId::from_bits(u128::MAX - number);
+            member.session = crate::ident::SessionId::from_bits(u128::MAX - number);
+            let version = Version { incarnation: member.incarnation, counter: 1_000 };
+            let inventory = Inventory { version, bytes: content.to_inventory().encode() };
+            setup.inventories.of_hosts.insert(member.id, inventory);
+            setup.verified.insert(member.id, member.addr);
+        }
+        let text = Lines::new(&memory, &setup).file(SystemTime::UNIX_EPOCH);
+        assert!(text.len() < 1 << 20, "{}", text.len());
+        assert_eq!(parse(&text, SystemTime::UNIX_EPOCH).expect("valid").setup, Some(setup));
+    }
+
     #[test]
     fn the_setup_and_the_tombstone_of_349287f_are_read() {
         let text = include_str!("../../../../tests/released/349287f/members");
@@ -177,7 +269,8 @@ pub(crate) mod tests {
         let keys = [KeyId::from_bits(0x72f5_15db)].into();
         let seeds = ["192.0.2.2:16180".to_owned()].into();
         let cluster = "shop".parse().expect("a name");
-        assert_eq!(read.setup, Some(Setup { cluster, keys, seeds, verified: [].into() }));
+        let (verified, inventories) = Default::default();
+        assert_eq!(read.setup, Some(Setup { cluster, keys, seeds, verified, inventories }));
     }
 
     /// Method: the file has four members that vote, and one that has left.

@@ -3,7 +3,9 @@
 //! The simulator can switch each of them off, to show what breaks without it. In a build without
 //! the simulator there are no switches.
 
-use super::SizeLimit;
+use std::time::Duration;
+
+use super::{FORGET_AFTER, SizeLimit};
 
 /// A rule of the protocol, named by what it does.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -164,6 +166,8 @@ pub struct Safeguards {
     off: u64,
     /// Whether the limits that depend on size are those for a few dozen members.
     has_shrunk_limits: bool,
+    /// Whether a short `forget-after` stands for the default, so that hosts expire within a run.
+    has_short_days: bool,
 }
 
 #[cfg(feature = "sim")]
@@ -176,6 +180,14 @@ impl Safeguards {
 
     pub(crate) const fn with_shrunk_limits(self) -> Self {
         Self { has_shrunk_limits: true, ..self }
+    }
+
+    pub(crate) const fn with_short_days(self) -> Self {
+        Self { has_short_days: true, ..self }
+    }
+
+    pub(crate) const fn usual_forget_after(self) -> Duration {
+        if self.has_short_days { Duration::ZERO } else { FORGET_AFTER }
     }
 
     pub(crate) const fn limit(self, limit: SizeLimit) -> usize {
@@ -202,6 +214,11 @@ impl Safeguards {
     #[expect(clippy::unused_self, reason = "the simulator's asks itself")]
     pub(crate) const fn limit(self, limit: SizeLimit) -> usize {
         limit.usual
+    }
+
+    #[expect(clippy::unused_self, reason = "the simulator's asks itself")]
+    pub(crate) const fn usual_forget_after(self) -> Duration {
+        FORGET_AFTER
     }
 }
 

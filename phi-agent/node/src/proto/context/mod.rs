@@ -222,6 +222,7 @@ impl Context {
             cause: None,
             back_within: None,
             unconfirmed: false,
+            has_expired: false,
         }
     }
 

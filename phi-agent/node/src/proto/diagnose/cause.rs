@@ -99,7 +99,7 @@ pub(crate) fn improve_cause(
 /// Records that the host of `id` has refused a datagram. If the member is gone, its host lives.
 pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let is_gone = |member: &MemberMut<'_>| match member.absent() {
-        Some(absent) => matches!(absent, Absent::Missing | Absent::Down { .. }),
+        Some(absent) => matches!(absent, Absent::Missing | Absent::Down { .. } | Absent::Expired),
         // The cause arrives before the verdict, so a suspect may be known to be missing.
         None => member.known_cause().is_some_and(Cause::is_missing),
     };

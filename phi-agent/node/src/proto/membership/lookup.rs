@@ -165,10 +165,12 @@ fn fate(id: NodeId, table: &Table, cx: &Context) -> Option<Rumor> {
     match member.state.liveness {
         Liveness::Up | Liveness::Suspect => None,
         // Most askers know this already, so the answer is short.
-        Liveness::Away | Liveness::Down => {
+        Liveness::Away | Liveness::Down if !member.has_expired() => {
             Some(Rumor::Found { id, incarnation, finding: member.state.finding(cx.now) })
         }
-        Liveness::Left => Some(Rumor::Presence(Box::new(member.presence(cx.now)))),
+        Liveness::Away | Liveness::Down | Liveness::Left => {
+            Some(Rumor::Presence(Box::new(member.presence(cx.now))))
+        }
     }
 }
 

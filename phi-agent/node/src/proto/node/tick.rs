@@ -44,7 +44,7 @@ impl Node {
     }
 
     fn on_timer(&mut self, timer: Timer, due: Timestamp) {
-        let Self { members, net, .. } = self;
+        let Self { members, net, layers, .. } = self;
         match timer {
             Timer::Beat => self.on_beat(due),
             Timer::Heartbeat(id) => heartbeat::send(id, members, net),
@@ -54,7 +54,7 @@ impl Node {
             Timer::Count(id) => verdict::on_due(id, members, net),
             Timer::Answer(id) => verify::on_due(id, members, net),
             Timer::Inquiry(id) => learn::on_inquiry_due(id, members, net),
-            Timer::Gone(id) => forget::on_timer(id, members, net),
+            Timer::Gone(id) => forget::on_timer(id, layers.records.runner(id), members, net),
             Timer::Collect => broadcast::announce(members, net),
             Timer::Takeover => duties::take_over(members, net),
             Timer::Dead => probe::ask_a_dead(members, net),
@@ -88,6 +88,7 @@ impl Node {
         majority::probe_spares(members, net);
         majority::on_beat(isolation::echo_interval(members, &net.cx), members, net);
         lookup::on_beat(members, net);
+        forget::on_beat(members, net);
         memory::on_beat(members, &mut net.cx);
     }
 }

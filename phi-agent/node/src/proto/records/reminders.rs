@@ -22,6 +22,7 @@ const SENDS: u8 = 4;
 /// A record of an earlier process of this node, as a neighbour has sent it.
 #[derive(Debug)]
 pub(crate) struct Reminder {
+    pub(crate) version: Version,
     pub(crate) content: Content,
     /// How long the neighbour has held it, unless that is too long for the packet.
     pub(crate) age: Option<Duration>,
@@ -49,6 +50,9 @@ impl Earlier {
     /// Returns whether it says anything that the process with the `new` services may lack.
     fn matters(&self, new: &[Service]) -> bool {
         let content = &self.body.content;
+        if content.is_recalled {
+            return false; // an old disk would bring removed services back
+        }
         let is_lost = |old: &Service| new.iter().all(|service| service.name != old.name);
         // The settings bring a job back, but not its alarm.
         let has_lost_alarm = |old: &Service| {

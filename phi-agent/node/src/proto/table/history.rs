@@ -17,6 +17,8 @@ pub(crate) struct History {
     pub(super) launch: Option<(u64, Age)>,
     /// Whether it has announced its stop, also if it is overdue by now.
     pub(super) has_announced_leave: bool,
+    /// Whether it has been down for so long that it no longer counts.
+    pub(super) has_expired: bool,
 }
 
 /// What this node has observed since a member is down. It can correct the cause.

@@ -47,7 +47,7 @@ impl Member {
     pub(crate) fn presence(&self, now: Timestamp) -> Presence {
         let gone_for = || (self.history.account != Account::Unknown).then(|| self.lasted(now));
         let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
-        Presence {
+        let presence = Presence {
             id: self.id,
             name: self.name.clone(),
             addr: self.addr,
@@ -59,7 +59,8 @@ impl Member {
             finding: self.state.finding(now),
             lasted: Span::of(lasted.unwrap_or_default()),
             cause: self.known_cause().cloned(),
-        }
+        };
+        if self.has_expired() { presence.into_expired() } else { presence }
     }
 
     /// Returns why the member is not there, as far as this node knows.
@@ -149,6 +150,7 @@ impl Member {
             cause: self.known_cause().cloned(),
             back_within: self.back_within(now),
             unconfirmed: self.unconfirmed,
+            has_expired: self.has_expired(),
         }
     }
 }

@@ -12,6 +12,7 @@ mod boots;
 mod fallbacks;
 mod jobs;
 mod ports;
+mod shutdowns;
 
 const MEMBER: IpAddr = IpAddr::V4(Ipv4Addr::new(192, 0, 2, 1));
 const DAY: u64 = 86_400;

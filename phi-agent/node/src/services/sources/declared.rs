@@ -21,6 +21,8 @@ pub(in crate::services) struct ByCheck {
     pub(super) said: Said,
     state: State,
     whereabouts: Whereabouts,
+    /// Where an earlier declaration has passed at the same port, until this one passes itself.
+    earlier_pass: Option<SavedPass>,
     /// Until when failed checks are no evidence, unless one passes before.
     warms_up: Option<Timestamp>,
     /// When the check ended that `said` rests on, if one of this declaration has.
@@ -49,16 +51,32 @@ impl ByCheck {
     /// Begins to check. What the `old` source has learnt counts only for the same declaration.
     pub(super) fn new(declared: Declared, said: Said, old: Option<&Self>, now: Timestamp) -> Self {
         let same = old.filter(|it| it.passed() == Some(declared.digest()));
+        let earlier = old.filter(|old| same.is_none() && old.has_served_at(&declared));
         Self {
             said,
             whereabouts: same.map_or_default(|it| it.whereabouts.clone()),
+            earlier_pass: earlier.and_then(Self::last_pass),
             warms_up: declared.grace.map(|grace| now + grace),
             state: State::Checking(Checker::new(declared, same.is_some(), now)),
             checked: None,
             refuses_check: false,
-            port_accepts: same.is_some_and(|old| old.port_accepts),
-            has_served: same.is_some_and(|old| old.has_served),
+            port_accepts: false,
+            has_served: false,
         }
+    }
+
+    /// Records that the server has served under an earlier source, and so needs no warming up.
+    pub(super) const fn keep_serving(&mut self, is_fallback: bool) {
+        self.has_served = true;
+        self.port_accepts = is_fallback;
+    }
+
+    /// Returns whether it has served at the socket that is `declared`, and has not closed that.
+    pub(super) fn has_served_at(&self, declared: &Declared) -> bool {
+        let is_home = |ip| self.last_pass().is_some_and(|pass| pass.at.is_home(ip));
+        self.has_served
+            && self.port() == Some(declared.port)
+            && declared.address.is_none_or(is_home)
     }
 
     pub(super) fn restore(saved: &Saved) -> Self {
@@ -67,6 +85,7 @@ impl ByCheck {
             said: Said::restore(saved),
             state: State::Restored { every: saved.every(), port: saved.port, passed },
             whereabouts: saved.passed.as_ref().map_or_default(|it| it.at.clone()),
+            earlier_pass: None,
             warms_up: None,
             checked: None,
             refuses_check: false,
@@ -83,9 +102,7 @@ impl ByCheck {
         saved.port = self.port();
         saved.warms_up_ms = self.warms_up.map(|at| calendar.unix_ms(at));
         saved.declared = true;
-        saved.passed = self
-            .passed()
-            .map(|declaration| SavedPass { declaration, at: self.whereabouts.to_save() });
+        saved.passed = self.last_pass();
     }
 
     pub(super) fn is_for(&self, declared: &Declared) -> bool {
@@ -117,7 +134,8 @@ impl ByCheck {
     }
 
     pub(super) fn place(&self) -> Place {
-        self.whereabouts.place(self.checker().map_or(Freedom::Stays, |it| it.declared.freedom()))
+        let known = self.earlier_pass.as_ref().map_or(&self.whereabouts, |pass| &pass.at);
+        known.place(self.checker().map_or(Freedom::Stays, |it| it.declared.freedom()))
     }
 
     pub(super) fn grace(&self) -> Option<Duration> {
@@ -204,6 +222,7 @@ impl ByCheck {
         self.whereabouts.on_agent(checked.agent);
         if let (CheckResult::Passed, Some(sighting)) = (&checked.result, &checked.sighting) {
             self.whereabouts.on_pass(sighting, now);
+            self.earlier_pass = None;
         }
         if let Some(found) = checker.on_result(&checked.result, freshness, now) {
             self.said = Said::new(found.reason, found.message, found.is_evidence);
@@ -214,6 +233,11 @@ impl ByCheck {
             self.warms_up.take_if(|_| found.reason == Alive);
         }
         checker.has_passed && (!had_passed || known != self.whereabouts.to_save())
+    }
+
+    fn last_pass(&self) -> Option<SavedPass> {
+        let own = |declaration| SavedPass { declaration, at: self.whereabouts.to_save() };
+        self.passed().map(own).or_else(|| self.earlier_pass.clone())
     }
 
     /// Returns the digest of the declaration, if one of its checks has ever passed.

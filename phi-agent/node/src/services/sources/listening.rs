@@ -46,8 +46,11 @@ impl Listening {
         Self { state, ..Self::default() }
     }
 
-    pub(super) fn awaited(now: Timestamp) -> Self {
-        Self::of(State::Awaited { until: now + FIRST_WAIT_MAX })
+    /// Waits for the port of a program that has been `running_for` so long. One that is only new to
+    /// this agent, as after the loss of its disk, may be listed already.
+    pub(super) fn awaited(running_for: Duration, now: Timestamp) -> Self {
+        let rest = FIRST_WAIT_MAX.checked_sub(running_for);
+        Self::of(rest.map_or(State::Ignored, |rest| State::Awaited { until: now + rest }))
     }
 
     /// Continues with the `state` that an earlier process of the agent has saved. A port that has
@@ -60,7 +63,7 @@ impl Listening {
     pub(super) fn for_next_run(&self, now: Timestamp) -> Self {
         match self.state {
             State::Ignored => Self::default(),
-            State::Awaited { .. } => Self::awaited(now),
+            State::Awaited { .. } => Self::awaited(Duration::ZERO, now),
             State::Known(_) => Self::of(State::Known(PortState::Closed)),
         }
     }

@@ -7,9 +7,11 @@
 //! reporter     a `phi beat` reports for the service, and can fail while the service works
 //! heartbeats   the service reports for itself, so silence is evidence about it
 //! reports      what the last two share: the last report, its rhythm, and the port
+//! comeback     when those two must be up again after their end
 //! restored     how long those two wait after a restart of the agent
 //! ```
 
+mod comeback;
 mod declared;
 mod heartbeats;
 mod listening;
@@ -108,7 +110,24 @@ impl Watch {
             return;
         }
         let said = self.said().handed_over(self.reason());
-        *self = Self::Declared(Box::new(ByCheck::new(declared.clone(), said, old, now)));
+        let mut new = ByCheck::new(declared.clone(), said, old, now);
+        if self.has_served_at(declared) {
+            new.keep_serving(self.is_fallback());
+        }
+        *self = Self::Declared(Box::new(new));
+    }
+
+    /// Returns whether the server that is now `declared` has served since its port last opened. A
+    /// new check is no new server, and a mistyped one is what the floor is for.
+    fn has_served_at(&self, declared: &Declared) -> bool {
+        if let Self::Declared(old) = self {
+            return old.has_served_at(declared);
+        }
+        let serves = self.reason() == ServiceReason::Alive && !self.is_port_closed();
+        let is_same_socket = self.port() == Some(declared.port)
+            && self.place() == Place::Member
+            && declared.address.is_none();
+        is_same_socket && (serves || self.is_fallback())
     }
 
     /// Waits for the runs of `job` from now on. A deadline or an alarm from its reports stays.

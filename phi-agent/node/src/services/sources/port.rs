@@ -71,9 +71,9 @@ impl Port {
         Self { unanswered: u8::MAX, ..Self::new(number) }
     }
 
-    /// Returns a port that a program is about to open for the first time.
-    pub(super) fn awaited(number: NonZeroU16, now: Timestamp) -> Self {
-        Self { listening: Listening::awaited(now), ..Self::new(number) }
+    /// Returns a port that the agent has never seen open. Its program has been `running_for` so long.
+    pub(super) fn awaited(number: NonZeroU16, running_for: Duration, now: Timestamp) -> Self {
+        Self { listening: Listening::awaited(running_for, now), ..Self::new(number) }
     }
 
     /// Returns the same port for a new run of the program. That it has worked is no evidence about

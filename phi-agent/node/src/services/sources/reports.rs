@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use phi_core::{Calibrated, Detector, Phi, Threshold, Timestamp};
 
+use super::comeback::Comeback;
 use super::listening::Listening;
 use super::port::Port;
 use super::restored::{RECONNECT, Restored};
@@ -13,7 +14,7 @@ use crate::services::check::{CheckId, Checked, OwnCheck};
 use crate::services::failure::Evidence;
 use crate::services::freshness::{Basis, Freshness, Stamp};
 use crate::services::report::{Beat, EVERY, ServiceError, TIME_MAX};
-use crate::services::saved::{Calendar, Lost, PortState, Saved, Stored};
+use crate::services::saved::{Awaited, Calendar, Lost, PortState, Saved, Stored};
 use crate::wire::service::ServiceReason::{
     self, AgentRestarted, Alive, DeadlineLost, Detached, Ended, Overdue, Silent, Starting,
 };
@@ -55,14 +56,6 @@ struct Schedule {
     /// Until when failed checks are no evidence, unless one passes before.
     warms_up: Option<Timestamp>,
     comeback: Comeback,
-}
-
-/// When a service that is starting or has ended must be up. Only a grace period sets that.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Comeback {
-    NotExpected,
-    Due(Timestamp),
-    Overdue,
 }
 
 /// What a report means in the light of its source.
@@ -120,8 +113,11 @@ impl Reports {
         it.schedule.comeback = match deadline {
             _ if is_overdue => Comeback::Overdue,
             Some(at) if word != Alive => Comeback::Due(at),
-            Some(_) | None => Comeback::NotExpected,
+            Some(_) | None => Comeback::since_boot(saved, now).unwrap_or(Comeback::NotExpected),
         };
+        if matches!(it.schedule.comeback, Comeback::SinceBoot { .. }) {
+            "it has not started since the boot".clone_into(&mut it.said.message);
+        }
         let wait = if word == Ended {
             // It may have started since. Its first report is worth a short wait.
             it.silence().min(RECONNECT)
@@ -206,7 +202,9 @@ impl Reports {
         let deadline = match self.restored {
             _ if reason.state() == ServiceState::Down => None,
             _ if self.said.reason() != Alive => match self.schedule.comeback {
-                Comeback::NotExpected => None,
+                Comeback::NotExpected | Comeback::AfterBoot { .. } | Comeback::SinceBoot { .. } => {
+                    None
+                }
                 Comeback::Due(at) => Some(at),
                 Comeback::Overdue => Some(calendar.now),
             },
@@ -270,7 +268,7 @@ impl Reports {
         }
         if terms.port != self.port_number() {
             let awaited = terms.port.filter(|_| terms.awaits_port);
-            let awaited = awaited.map(|number| Port::awaited(number, now));
+            let awaited = awaited.map(|number| Port::awaited(number, beat.running_for, now));
             self.port = awaited.or_else(|| terms.port.map(Port::new));
         } else if terms.is_new_port {
             self.port = self.port.as_ref().map(|port| port.for_next_run(now));
@@ -281,7 +279,7 @@ impl Reports {
             self.on_heartbeat(now);
             let is_other_word = beat.reason != self.said.reason();
             if is_other_word || terms.is_new_end || terms.grace != before.grace {
-                self.expect_comeback(beat.reason, now);
+                self.expect_comeback(beat, now);
             }
         }
         self.set_said(Said::of(beat));
@@ -310,10 +308,11 @@ impl Reports {
         self.restored = None;
     }
 
-    fn expect_comeback(&mut self, word: ServiceReason, now: Timestamp) {
+    fn expect_comeback(&mut self, beat: &Beat, now: Timestamp) {
         let Schedule { every, grace, .. } = self.schedule;
-        self.schedule.comeback = match (word, grace) {
+        self.schedule.comeback = match (beat.reason, grace) {
             (Starting | Ended | Detached, Some(grace)) => Comeback::Due(now + every + grace),
+            (Ended, None) if beat.is_in_shutdown => Comeback::AfterBoot { stopped: now },
             _ => Comeback::NotExpected,
         };
     }
@@ -348,7 +347,7 @@ impl Reports {
         if self.has_extra_time(then) {
             return;
         }
-        let is_due = matches!(self.schedule.comeback, Comeback::Due(at) if then >= at);
+        let is_due = self.schedule.comeback.due_at().is_some_and(|at| then >= at);
         let is_expected = matches!(self.said.reason(), Alive | Starting);
         if let Some(restored) = &mut self.restored {
             restored.is_in_doubt = false;
@@ -427,7 +426,7 @@ impl Reports {
     /// Returns whether time alone can change the reason.
     pub(super) fn is_waiting(&self) -> bool {
         self.schedule.warms_up.is_some()
-            || matches!(self.schedule.comeback, Comeback::Due(_))
+            || self.schedule.comeback.due_at().is_some()
             || matches!(self.reason(), Alive | Starting | AgentRestarted)
             || self.restored.is_some_and(|it| it.is_unmonitored && it.lost == Some(Lost::LastRun))
     }
@@ -499,7 +498,18 @@ impl Reports {
     }
 
     pub(in crate::services) fn has_ended_for_good(&self) -> bool {
-        self.said.word == Ended && self.schedule.grace.is_none()
+        let is_awaited =
+            matches!(self.schedule.comeback, Comeback::SinceBoot { .. } | Comeback::Overdue);
+        self.said.word == Ended && self.schedule.grace.is_none() && !is_awaited
+    }
+
+    /// See [`Comeback::awaited`].
+    pub(in crate::services) fn awaited(
+        &self,
+        back_within: Option<Duration>,
+        now: Timestamp,
+    ) -> Option<Awaited> {
+        self.schedule.comeback.awaited(back_within, now)
     }
 
     /// Returns whether its heartbeats are so rare that the next process needs their deadline.
@@ -523,8 +533,8 @@ impl Reports {
     /// Returns when it is down without a new report, at any interval, and without the extra time
     /// after a restart.
     pub(super) fn deadline(&self) -> Option<Timestamp> {
-        match (self.schedule.comeback, self.restored) {
-            (Comeback::Due(at), _) => Some(at),
+        match (self.schedule.comeback.due_at(), self.restored) {
+            (Some(at), _) => Some(at),
             (_, Some(restored)) => restored.due_at,
             (_, None) => {
                 // After an end without a grace period, silence does not count.

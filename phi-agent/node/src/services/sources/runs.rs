@@ -15,6 +15,7 @@ use crate::services::job::DeclaredJob;
 use crate::services::job_times::{JobTimes, LastSuccess};
 use crate::services::report::{Beat, ServiceError};
 use crate::services::saved::{Calendar, Lost, Saved, Stored};
+use crate::wire::record::Version;
 use crate::wire::service::ServiceReason::{
     self, Alive, DeadlineLost, Detached, Ended, Overdue, Starting,
 };
@@ -33,6 +34,17 @@ pub(in crate::services) struct ByRuns {
     /// This is `None` once a run has reported to this process.
     restored: Option<FromDisk>,
     last_success: LastSuccess,
+    cleared: Cleared,
+}
+
+/// Where the last success, or else the first declaration, stands among the records of this member.
+/// Only an alarm in a later record can overrule the disk.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Cleared {
+    JustNow,
+    After(Version),
+    /// Versions up to 0.14.0 did not save it.
+    Unknown,
 }
 
 /// What an earlier process has left of the job.
@@ -56,6 +68,7 @@ impl ByRuns {
             judged_until: now,
             restored: None,
             last_success: LastSuccess::Never { declared_ms: calendar.unix_ms(now) },
+            cleared: Cleared::JustNow,
         }
     }
 
@@ -110,6 +123,7 @@ impl ByRuns {
         Self {
             said,
             last_success,
+            cleared: saved.cleared_after.map_or(Cleared::Unknown, Cleared::After),
             every,
             grace,
             // Only a job that is down has no deadline.
@@ -123,6 +137,9 @@ impl ByRuns {
         saved.job = true;
         saved.failed = self.is_down().then(|| self.has_failed());
         saved.last_success = Some(self.last_success);
+        if let Cleared::After(version) = self.cleared {
+            saved.cleared_after = Some(version);
+        }
         saved.every = self.every;
         saved.grace = Some(self.grace);
         // A deadline from the disk goes back unchanged, because the clock may be wrong.
@@ -168,10 +185,18 @@ impl ByRuns {
         if result.reason == Alive {
             self.due_at = calendar.now + self.limit();
             self.last_success = LastSuccess::At { unix_ms: calendar.unix_ms(calendar.now) };
+            self.cleared = Cleared::JustNow;
         }
         self.said = Said::of(&result);
         self.restored = None;
         Ok(true)
+    }
+
+    /// Records that a success since the last call is newer than the own record of this `version`.
+    pub(in crate::services) fn date_result(&mut self, version: Version) {
+        if self.cleared == Cleared::JustNow {
+            self.cleared = Cleared::After(version);
+        }
     }
 
     pub(super) fn judge(&mut self, then: Timestamp) {
@@ -193,12 +218,20 @@ impl ByRuns {
     }
 
     /// Corrects the disk with the `last` record of an earlier process, if the disk has lost the
-    /// job, or has refused writes. Otherwise the record may be the older one.
-    pub(in crate::services) fn remind(&mut self, last: &Service, is_unsaved: bool) {
+    /// job, has refused writes, or is from before an alarm, as a snapshot is. Otherwise the record
+    /// may be the older one.
+    pub(in crate::services) fn remind(
+        &mut self,
+        last: &Service,
+        version: Version,
+        is_unsaved: bool,
+    ) {
         let is_new = self.restored.is_none() && self.said.word == Starting;
         let is_doubted = self.restored.is_some() && is_unsaved;
+        let is_later = matches!(self.cleared, Cleared::After(cleared) if cleared < version);
+        let has_missed_alarm = is_later && last.has_job_alarm() && !self.is_down();
         // With a port, the name was that of a server.
-        if !is_new && !is_doubted || last.port.is_some() {
+        if !is_new && !is_doubted && !has_missed_alarm || last.port.is_some() {
             return;
         }
         self.doubt_disk();

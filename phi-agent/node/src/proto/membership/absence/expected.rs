@@ -7,7 +7,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::{Incarnation, NodeId};
-use crate::proto::absent;
+use crate::proto::absent::{self, Absent};
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::leave_token::is_own_word;
@@ -22,6 +22,8 @@ const START_MAX: Duration = Duration::from_mins(5);
 pub(crate) struct Expected {
     /// Members from before this start that are not in the table yet.
     remembered: BTreeMap<NodeId, Presence>,
+    /// Those that had expired by then, and so do not count. Some may be in the table by now.
+    expired: Vec<NodeId>,
     /// A seed counts as one member until any is known.
     has_seeds: bool,
     /// So does one without an address, until it turns out to be this node itself.
@@ -33,10 +35,11 @@ pub(crate) struct Expected {
 }
 
 impl Expected {
-    /// Returns how many members are missing in the table.
+    /// Returns how many members are missing in the table, and count.
     pub(crate) fn unseen(&self) -> usize {
         let has_seeds = self.has_seeds || self.has_unresolved_seeds;
-        self.remembered.len().max(usize::from(has_seeds && self.known.is_none()))
+        let expired = self.expired.iter().filter(|id| self.misses(**id)).count();
+        (self.remembered.len() - expired).max(usize::from(has_seeds && self.known.is_none()))
     }
 
     /// Returns the members that are missing in the table, as far as this node knows them.
@@ -91,6 +94,8 @@ impl Expected {
     /// Records the members that an earlier process of this node knew.
     pub(crate) fn expect(&mut self, members: impl IntoIterator<Item = Presence>) {
         self.remembered.extend(members.into_iter().map(|member| (member.id, member)));
+        let expired = self.remembered().filter(|member| Absent::on_disk(member) == Absent::Expired);
+        self.expired = expired.map(|member| member.id).collect();
     }
 
     /// Records that `member` came into the table.

@@ -62,7 +62,7 @@ impl PossibleMove {
     fn has_new_majority(&self, table: &Table, inquired: usize) -> bool {
         let is_new_and_up =
             |it: &&Member| it.state.liveness == Liveness::Up && !self.remembers(it.id);
-        let known = table.len() - table.count(Liveness::Left) + inquired;
+        let known = table.counted() + inquired;
         2 * table.iter().filter(is_new_and_up).count() > known
     }
 }

@@ -14,7 +14,7 @@ use crate::wire::{Finding, Presence};
 pub(crate) struct Restored<'a> {
     /// These go straight into the table.
     pub(crate) left: Vec<&'a Presence>,
-    /// These count against the majority until this node learns what became of them.
+    /// Unless they had expired, these count until this node learns what became of them.
     pub(crate) remembered: Vec<&'a Presence>,
     /// Where this node says hello. The members that were up come first.
     pub(crate) contacts: Vec<SocketAddr>,
@@ -32,7 +32,11 @@ impl<'a> Restored<'a> {
                 // The new seeds may be those of another cluster, and this node would merge the two.
                 Absent::Parted if has_new_seeds => {}
                 Absent::Parted => to_contact.push(member),
-                Absent::Remembered | Absent::Missing | Absent::Away | Absent::Down { .. } => {
+                Absent::Remembered
+                | Absent::Missing
+                | Absent::Away
+                | Absent::Down { .. }
+                | Absent::Expired => {
                     remembered.push(member);
                     to_contact.push(member);
                 }

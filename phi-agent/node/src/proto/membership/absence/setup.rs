@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 
 use crate::ident::{KeyId, Name, NodeId};
 use crate::proto::context::Context;
+use crate::wire::record::Version;
 
 /// Which cluster a node joins, and where it finds that.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -16,12 +17,36 @@ pub struct Setup {
     pub(crate) seeds: BTreeSet<String>,
     /// Where a handshake has shown each member to be. Only a setup on the disk has these.
     pub(crate) verified: BTreeMap<NodeId, SocketAddr>,
+    /// Only a setup on the disk has these.
+    pub(crate) inventories: Inventories,
+}
+
+/// The services of the other hosts, as an agent saves them.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub(crate) struct Inventories {
+    /// The boot of this host in which they were saved, where the system tells.
+    pub(crate) boot: Option<u32>,
+    pub(crate) of_hosts: BTreeMap<NodeId, Inventory>,
+}
+
+/// The part of a member's record that says which services it has.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) struct Inventory {
+    pub(crate) version: Version,
+    /// It is encoded like a record.
+    pub(crate) bytes: Vec<u8>,
 }
 
 impl Setup {
     pub(crate) fn new(seeds: BTreeSet<String>, cx: &Context) -> Self {
         let keys = cx.outbox.sealer().ring().ids().collect();
-        Self { cluster: cx.me.config().cluster.clone(), keys, seeds, verified: BTreeMap::new() }
+        Self {
+            cluster: cx.me.config().cluster.clone(),
+            keys,
+            seeds,
+            verified: BTreeMap::new(),
+            inventories: Inventories::default(),
+        }
     }
 
     pub(crate) fn differs_beyond_keys(&self, other: &Self) -> bool {

@@ -285,8 +285,8 @@ fn a_down_member_expires_only_with_a_proof_that_is_newer_than_its_verdict() {
         net.run_ms(if has_newer_proof { 3_000 } else { 1_000 });
         assert!(net.node(1).majority().is_held());
         let (_, members, transport) = net.parts(1);
-        forget::on_due(id(5), members, transport);
-        assert_eq!(net.holds(1, 5).is_none(), has_newer_proof);
+        forget::on_due(id(5), forget::Runner::Agent, members, transport);
+        assert_eq!(net.node(1).member(id(5)).unwrap().has_expired(), has_newer_proof);
     }
 }
 

@@ -3,6 +3,8 @@
 mod absent;
 mod addresses;
 mod advertise;
+#[cfg(feature = "sim")]
+mod expiry;
 mod faults;
 mod heirs;
 mod history;

@@ -81,3 +81,61 @@ fn a_service_may_still_be_up_after_a_restart_of_its_agent_but_not_after_a_reboot
         assert_eq!(host.services()[0].was_up, was_up);
     }
 }
+
+#[test]
+fn a_server_that_has_served_stays_a_fallback_under_a_new_check_of_the_same_port() {
+    let failure = CheckResult::Misfit("404".into());
+    let mistyped = [Declared { limit: Duration::from_secs(9), ..declared(1, None) }];
+    for (fails_before, restarts) in [(false, false), (false, true), (true, false), (true, true)] {
+        let mut host = Host::default();
+        host.port(true).declare(&[declared(1, None)]).answers(&CheckResult::Passed);
+        if fails_before {
+            host.answers(&failure);
+        }
+        if restarts {
+            host.start_in_boot(1, 1);
+        }
+        host.declare(&mistyped).is_fallback(fails_before).answers(&failure).is_fallback(true);
+        host.wait(60).is(CheckFailed, false);
+        host.start_in_boot(1, 1).declare(&mistyped).wait(2).is_fallback(true);
+        host.port(false)
+            .wait(2)
+            .port(true)
+            .declare(&[declared(2, None)])
+            .wait(4)
+            .is_fallback(false);
+    }
+}
+
+#[test]
+fn a_server_at_a_new_port_or_address_warms_up() {
+    let elsewhere = Some(Ipv4Addr::LOCALHOST.into());
+    let new_port = Declared { port: NonZeroU16::MAX, ..declared(1, None) };
+    for moved in [new_port, Declared { address: elsewhere, ..declared(1, None) }] {
+        let mut host = Host::default();
+        host.port(true).declare(&[declared(1, None)]).answers(&CheckResult::Passed);
+        host.has_proxy = true;
+        host.declare(&[moved]).answers(&CheckResult::Failed("503".into())).is_fallback(false);
+    }
+}
+
+#[test]
+fn a_fallback_keeps_its_address_under_a_new_check() {
+    let mut host = Host { has_proxy: true, ..Host::default() };
+    host.declare(&[declared(1, None)]).answers(&CheckResult::Passed);
+    let mistyped = [declared(2, None)];
+    host.declare(&mistyped).answers(&CheckResult::Failed("404".into()));
+    assert_eq!(host.is_fallback(true).services()[0].place, Place::Loopback);
+    host.start_in_boot(1, 1).declare(&mistyped).wait(2);
+    assert_eq!(host.is_fallback(true).services()[0].place, Place::Loopback);
+}
+
+#[test]
+fn a_server_that_moves_from_phi_beat_into_the_settings_has_served() {
+    for (word, has_served) in [(Alive, true), (Starting, false)] {
+        let mut host = Host::default();
+        host.port(true).repeat(&Beat { port: Some(PORT), ..reported(1, word) }, 3);
+        host.declare(&[declared(1, None)]).answers(&CheckResult::Failed("404".into()));
+        host.is_fallback(has_served);
+    }
+}

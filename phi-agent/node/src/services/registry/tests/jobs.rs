@@ -356,3 +356,19 @@ fn a_last_success_that_the_disk_lacks_follows_from_the_deadline_or_is_not_known(
         assert_eq!(host.last_success() == LastSuccess::Unknown, word == Failed);
     }
 }
+
+#[test]
+fn only_an_alarm_in_a_record_from_after_the_last_success_overrules_the_disk() {
+    use crate::ident::Incarnation;
+
+    let version = |counter| Version { incarnation: Incarnation::of_start(3), counter };
+    for (counter, expected) in [(6, Alive), (7, Alive), (8, Exited)] {
+        let mut host = Host::default();
+        host.job(DAY, 5).beat(run(1, Exited, ProgramEnd::Status(1)));
+        let alarm = LastRecord { version: version(counter), ..host.record() };
+        host.beat(run(2, Ended, SUCCESS)).registry.date_results(|| version(7));
+        host.reboot(60).job(DAY, 5).remind(&alarm, 0).is(expected, expected == Exited);
+        host.reboot(60).job(DAY, 5).is(expected, expected == Exited);
+        host.beat(run(3, Ended, SUCCESS)).is(Alive, false);
+    }
+}

@@ -123,7 +123,6 @@ fn check_floor(reader: usize, list: &List, facts: &Facts) -> Result<(), String> 
     let percent = facts.layout.floor.unwrap_or(0);
     let is_candidate = |server: &Server<'_>| {
         is_sick(*server)
-            && !server.host.is_missing
             && facts.since(server.host.agent_since) >= IN_WITHIN
             && (!server.host.is_silent() || are_most_silent(facts))
     };
@@ -184,7 +183,7 @@ fn is_due(server: Server<'_>, facts: &Facts) -> bool {
 
 fn works_in_silence(Server { own, host, .. }: Server<'_>, facts: &Facts) -> bool {
     let has_waited = facts.since(host.agent_since) >= IN_WITHIN;
-    host.is_silent() && own.broken_since.is_none() && !host.is_missing && has_waited
+    host.is_silent() && own.broken_since.is_none() && has_waited
 }
 
 fn passes_in_silence(server: Server<'_>, facts: &Facts) -> bool {

@@ -110,7 +110,7 @@ impl Facts {
                 server.outages = 0;
             }
             let has_outage = server.broken_since.is_some() || server.sick_for.is_some();
-            if has_outage || host.is_silent() || host.is_missing {
+            if has_outage || host.is_silent() {
                 server.reported_for = Duration::ZERO;
             } else if host.agent == Agent::Runs {
                 server.reported_for += passed;
@@ -148,8 +148,9 @@ impl Facts {
 }
 
 impl HostFacts {
+    /// A missing agent is silent too, because no running one has seen how it ended.
     pub(super) const fn is_silent(&self) -> bool {
-        matches!(self.agent, Agent::Silent | Agent::Killed)
+        matches!(self.agent, Agent::Silent | Agent::Killed) || self.is_missing
     }
 
     pub(super) const fn set_agent(&mut self, agent: Agent, now: Timestamp) {
