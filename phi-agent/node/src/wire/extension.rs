@@ -276,9 +276,9 @@ mod tests {
 
     /// Method: the heartbeat was captured in a cluster that had 14 members.
     #[test]
-    fn a_proof_of_f12c8fc_is_understood() {
+    fn a_proof_of_dc40637_is_understood() {
         let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
-        let line = include_str!("../../../tests/released/f12c8fc/proof.txt").trim();
+        let line = include_str!("../../../tests/released/dc40637/proof.txt").trim();
         let bytes: Vec<u8> = line.as_bytes().chunks(2).map(byte).collect();
         let message = crate::wire::Datagram::decode(&bytes).unwrap().message;
         let Message::Heartbeat(heartbeat) = message else { panic!("{message:?}") };
