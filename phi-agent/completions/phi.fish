@@ -165,7 +165,7 @@ complete -c phi -n "__fish_phi_using_subcommand run" -l members-per-address -d '
 complete -c phi -n "__fish_phi_using_subcommand run" -l ephemeral -d 'Mark this host as short-lived, as in an autoscaling group. It leaves the cluster on SIGTERM, and is removed 5m after it is gone [default: false]' -r -f -a "true\t''
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand run" -l away-on-stop -d 'How long the agent may stay away after SIGTERM without an alert, up to 1day; with 0s it leaves the cluster [default: 5m; ephemeral 0s]' -r
-complete -c phi -n "__fish_phi_using_subcommand run" -l forget-after -d 'How long to keep listing a member that is down or has left. The shortest value of any member applies to the whole cluster, and ends the alarm for a dead host [default: 3days]' -r
+complete -c phi -n "__fish_phi_using_subcommand run" -l forget-after -d 'How long a member that is down counts against the majority. The shortest value of any member applies to all. Below 3days, it also ends the alarm for a dead host [default: 3days]' -r
 complete -c phi -n "__fish_phi_using_subcommand run" -l host-check -d 'Check whether a silent member\'s host is still up, with a TCP connection to the agent\'s port [default: true]' -r -f -a "true\t''
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand run" -l trust-refusals -d 'Treat ICMP "port unreachable" as a crash. Disable this on all hosts if a firewall can briefly reject packets [default: true]' -r -f -a "true\t''
@@ -210,7 +210,7 @@ complete -c phi -n "__fish_phi_using_subcommand check-config" -l members-per-add
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l ephemeral -d 'Mark this host as short-lived, as in an autoscaling group. It leaves the cluster on SIGTERM, and is removed 5m after it is gone [default: false]' -r -f -a "true\t''
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l away-on-stop -d 'How long the agent may stay away after SIGTERM without an alert, up to 1day; with 0s it leaves the cluster [default: 5m; ephemeral 0s]' -r
-complete -c phi -n "__fish_phi_using_subcommand check-config" -l forget-after -d 'How long to keep listing a member that is down or has left. The shortest value of any member applies to the whole cluster, and ends the alarm for a dead host [default: 3days]' -r
+complete -c phi -n "__fish_phi_using_subcommand check-config" -l forget-after -d 'How long a member that is down counts against the majority. The shortest value of any member applies to all. Below 3days, it also ends the alarm for a dead host [default: 3days]' -r
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l host-check -d 'Check whether a silent member\'s host is still up, with a TCP connection to the agent\'s port [default: true]' -r -f -a "true\t''
 false\t''"
 complete -c phi -n "__fish_phi_using_subcommand check-config" -l trust-refusals -d 'Treat ICMP "port unreachable" as a crash. Disable this on all hosts if a firewall can briefly reject packets [default: true]' -r -f -a "true\t''

@@ -27,8 +27,8 @@ pub(super) struct ForgetArgs {
 
 const AFTER_HELP: &str = "\
 You can only remove a member whose state is away, down or left. It rejoins if its agent starts
-again. Such members are also removed automatically after `forget-after` (3 days by default). The
-shortest `forget-after` of any member applies to the whole cluster.
+again. After `forget-after` (3 days by default), a host that is down stops counting against the
+majority, but keeps its alarm until you forget it.
 
 Example:
 

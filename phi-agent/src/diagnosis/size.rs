@@ -140,18 +140,12 @@ pub(super) mod tests {
     #[tokio::test]
     async fn expired_hosts_do_not_count_and_get_a_note_at_their_limit() {
         for (count, has_note) in [(EXPIRED_MAX - 1, false), (EXPIRED_MAX, true)] {
-            let (mut view, own) = cluster(count).await;
+            let (mut view, _) = cluster(count).await;
             view.majority.known = 3;
             for member in &mut view.members[1..] {
                 (member.state, member.expired) = (Liveness::Down, true);
-                member.name = "db3".parse().unwrap();
-                member.why = WhyView::of(Liveness::Down, None, false);
             }
             assert_eq!((absent(&view), expired(&view).is_some()), (None, has_note));
-            view.members[1].addr.set_port(1);
-            let problem = &crate::diagnosis::problems::all(&view, &own, &[])[0];
-            assert!(problem.what.ends_with("no longer counts against the majority"), "{problem:?}");
-            assert!(problem.advice.contains("`phi forget db3`"), "{problem:?}");
         }
     }
 

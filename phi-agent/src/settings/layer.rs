@@ -174,8 +174,9 @@ layer! {
         #[arg(long, value_name = "TIME", help_heading = THIS_HOST)]
         pub away_on_stop: Option<HumanDuration>,
 
-        /// How long to keep listing a member that is down or has left. The shortest value of any
-        /// member applies to the whole cluster, and ends the alarm for a dead host [default: 3days]
+        /// How long a member that is down counts against the majority. The shortest value of any
+        /// member applies to all. Below 3days, it also ends the alarm for a dead host
+        /// [default: 3days]
         #[arg(long, value_name = "TIME", help_heading = ALL_HOSTS)]
         pub forget_after: Option<HumanDuration>,
 

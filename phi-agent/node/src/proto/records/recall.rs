@@ -5,8 +5,8 @@
 //! the search among the neighbours has ended. It is then passed on like any other record.
 //!
 //! Its owner may have changed since it was saved, so it is [recalled](Content::is_recalled): it
-//! raises alarms and lists servers, but is never evidence for *failed*. That holds even if the owner
-//! was down at the time, because it may have returned while this host was off.
+//! raises alarms and lists servers, but is never evidence for *failed*. That holds even if the
+//! owner was down at the time, because it may have returned while this host was off.
 
 use std::collections::BTreeMap;
 

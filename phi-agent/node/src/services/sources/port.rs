@@ -71,7 +71,7 @@ impl Port {
         Self { unanswered: u8::MAX, ..Self::new(number) }
     }
 
-    /// Returns a port that the agent has never seen open. Its program has been `running_for` so long.
+    /// Returns a port that was never seen open. Its program has been `running_for` so long.
     pub(super) fn awaited(number: NonZeroU16, running_for: Duration, now: Timestamp) -> Self {
         Self { listening: Listening::awaited(running_for, now), ..Self::new(number) }
     }

@@ -181,7 +181,7 @@ fn a_restart_of_the_agent_keeps_the_last_result() {
     Host::after_first_run().reboot(60).beat(run(2, Alive)).is_port_closed(true);
 }
 
-/// Method: the agent has lost its disk, and sees no socket of the program, as for UDP in a container.
+/// Method: the agent has lost its disk, and sees no socket, as for UDP in a container.
 #[test]
 fn the_wait_for_a_first_port_counts_from_the_start_of_the_program() {
     let running_for = |seconds| Beat { running_for: Duration::from_secs(seconds), ..run(1, Alive) };
