@@ -61,7 +61,7 @@ pub(super) fn route(metrics_port: Option<u16>) -> MethodRouter<Control> {
 /// Members that are down stay, so that Prometheus sees them fail and does not forget them.
 fn members(seen: &Observation) -> Vec<MemberView> {
     let mut members = MembersView::new(seen, &Filter::default()).members;
-    members.retain(|it| it.state != Liveness::Left);
+    members.retain(|member| member.state != Liveness::Left && !member.single_source);
     members
 }
 

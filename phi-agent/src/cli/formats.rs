@@ -12,9 +12,11 @@ const DOMAIN: &str = "phi.internal";
 /// The longest part of a name in the DNS (bytes).
 const LABEL_BYTES_MAX: usize = 63;
 
-/// Returns lines for `/etc/hosts`: addresses and names, without members that have left.
+/// Returns lines for `/etc/hosts`: addresses and names, without members that have left, and those
+/// whose address means something only on another host.
 pub(super) fn hosts(members: &[MemberView]) -> String {
     let there = members.iter().filter(|member| member.state != Liveness::Left);
+    let there = there.filter(|member| !member.single_source);
     // A host that has not met any other does not know its address yet.
     let known = there.filter(|member| !member.addr.ip().is_unspecified());
     let lines: BTreeSet<(&str, String)> = known

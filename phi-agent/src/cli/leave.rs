@@ -1,5 +1,8 @@
 //! `phi leave`: stops the local agent, for good or for a while.
 
+use std::collections::BTreeSet;
+
+use phi_node::ident::Name;
 use phi_node::internal::proto::AWAY_MAX;
 
 use super::exit::{self, Exit};
@@ -34,7 +37,10 @@ The agent waits about six seconds for a member to confirm. If it lists members a
 confirms, the command warns, or with --back-within exits with 1. The same exit code means that the
 maintenance window is saved neither on this host's disk nor on another member.
 
-The agent stops even if the command fails. To restart it, `systemctl restart phi` is enough.
+The agent stops even then. To restart it, `systemctl restart phi` is enough.
+
+If the other hosts know some members only through this one, such as containers on its internal
+network, the command names them and exits with 1. The agent then keeps running. Stop them first.
 
 Run this command as root or as the agent's user. Other users get exit code 77.";
 
@@ -55,6 +61,9 @@ pub(super) async fn run(args: &LeaveArgs) -> Exit {
 async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
     let client = connect::client(&args.socket)?;
     let own = client.own().await?;
+    if !own.dependants.is_empty() {
+        return Err(Exit::Failed(refusal(&own)));
+    }
     let response = client.leave(args.back_within.map(|time| time.0)).await?;
     let name = &own.name;
     let is_unconfirmed = response.outcome == LeaveOutcome::Unconfirmed;
@@ -79,6 +88,17 @@ async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
         exit::warn(&warning);
     }
     Ok(printed)
+}
+
+fn refusal(own: &SelfView) -> String {
+    let names: BTreeSet<&str> = own.dependants.iter().map(Name::as_str).collect();
+    format!(
+        "{} has not left, because the other members reach these only through it: {}. They would \
+         keep counting them as down, which can cost the majority. Let those members leave first, \
+         and repeat this command",
+        own.name,
+        Vec::from_iter(names).join(", ")
+    )
 }
 
 /// Returns which members may have missed the leave. `own` is from just before it.

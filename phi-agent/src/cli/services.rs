@@ -85,8 +85,12 @@ async fn hosts(client: &ApiClient, who: Option<&Who>) -> Result<Exit, Exit> {
                    so it cannot list the services; see `phi status`";
         return Err(Exit::CannotTell(why.to_owned()));
     }
+    let mut out_of_reach = client.members().await?.members;
+    out_of_reach.retain(|member| member.single_source);
     let is_listed = |instance: &ServiceView| {
-        instance.is_meant_by(who) && instance.state == ServiceState::Up && !instance.local_only
+        let is_reached =
+            !instance.local_only && out_of_reach.iter().all(|member| member.id != instance.id);
+        instance.is_meant_by(who) && instance.state == ServiceState::Up && is_reached
     };
     Ok(exit::print(&formats::service_hosts(&view.services, is_listed)))
 }

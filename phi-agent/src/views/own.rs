@@ -61,6 +61,9 @@ pub struct SelfView {
     pub majority: MajorityView,
     /// The members from before its start that it has not met since.
     pub not_met: Vec<NotMetView>,
+    /// The members that the rest of the cluster knows only through it. They must leave first.
+    #[serde(default)]
+    pub dependants: Vec<Name>,
     /// Whether other hosts can reach it, although datagrams are not authenticated.
     pub insecure_plaintext: bool,
     /// Its process id.
@@ -244,6 +247,7 @@ impl SelfView {
             standing_age_s: seconds(seen.as_of - node.standing_since),
             majority: node.majority.into(),
             not_met: not_met.collect(),
+            dependants: node.dependants.clone(),
             insecure_plaintext: !node.local_addr.ip().is_loopback()
                 && node.keys.iter().any(|key| !key.id.is_key()),
             pid: std::process::id(),

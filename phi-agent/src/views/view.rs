@@ -95,6 +95,9 @@ pub struct MemberView {
     /// Whether it is a `Cluster` in another program, and not the program `phi`.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub embedded: bool,
+    /// Whether only one other member reaches it. It counts, but no list to route by has it.
+    #[serde(default)]
+    pub single_source: bool,
     /// The version of its agent, once its record has arrived.
     pub version: Option<String>,
     /// Whether this agent is one of its observers. If not, the fields below are null or zero.
@@ -256,6 +259,7 @@ impl MemberView {
             labels: label_table(&member.labels),
             values: member.values.iter().map(|(key, value)| (key.into(), value.into())).collect(),
             embedded: member.is_embedded,
+            single_source: member.rests_on_one_source,
             version: member.version.clone().map(String::from),
             observed: member.observed,
             told_by: Vec::new(),

@@ -11,4 +11,5 @@ mod released;
 #[cfg(feature = "schema-tests")]
 mod requests;
 mod services;
+mod single_source;
 mod trace;

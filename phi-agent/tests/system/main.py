@@ -26,6 +26,7 @@ from failover import FAILOVER
 from gray import GRAY
 from half_dead import HALF_DEAD
 from history import HISTORY
+from inner import INNER
 from jobs import JOBS
 from lapses import repeated_blackouts
 from majority import MAJORITY
@@ -60,7 +61,7 @@ GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *TURNOVER, *CONFIRMATION, *NAT, *BOOTS
 RECIPES = (keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 GROUPS = {
     "services": (*SERVICES, *FAILOVER, *PLANNED),
-    "guides": (*GUIDES, *PARTIAL, *JOBS, *OUTAGES),
+    "guides": (*GUIDES, *PARTIAL, *INNER, *JOBS, *OUTAGES),
     "tenure": WORKERS,
     "findings": (*GRAY, repeated_blackouts),
     "recipes": RECIPES,

@@ -353,6 +353,7 @@ impl Runner {
                 stale: self.engine.readiness(now).for_lists().err(),
                 majority: node.majority(),
                 not_met: node.not_met().map(|it| (it.name.clone(), it.addr)).collect(),
+                dependants: node.dependants().iter().map(|member| member.name.clone()).collect(),
                 addr: interfaces::own_addr(node, socket.local_addr()),
                 started: node.started(),
                 stats: node.stats().clone(),

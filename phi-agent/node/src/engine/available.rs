@@ -5,7 +5,7 @@ use std::net::{IpAddr, SocketAddr};
 use phi_core::Timestamp;
 
 use crate::ident::{Name, NodeId};
-use crate::proto::{Liveness, Node, Suspicion};
+use crate::proto::{Liveness, Member, Node, Suspicion};
 use crate::services::route::{self, Candidate, Facts};
 use crate::services::{Exclusion, Listing, Query, Selector, ServiceObservation};
 use crate::wire::Labels;
@@ -52,6 +52,7 @@ struct Item<'a> {
     id: NodeId,
     addr: SocketAddr,
     liveness: Liveness,
+    rests_on_one_source: bool,
     instance: Option<&'a ServiceObservation>,
 }
 
@@ -96,7 +97,7 @@ impl<'a> Sources<'a> {
             Some(Candidate {
                 item: Item { instance: Some(instance), ..host.item },
                 labels: host.labels,
-                facts: instance.facts(),
+                facts: if host.item.rests_on_one_source { host.facts } else { instance.facts() },
                 level: instance.listed_level(host.level),
             })
         };
@@ -110,10 +111,12 @@ impl<'a> Sources<'a> {
             None if id == own.id => (&own.name, self.own_addr, &own.labels, Liveness::Up),
             None => return None,
         };
+        let rests_on_one_source = self.node.member(id).is_some_and(Member::rests_on_one_source);
+        let is_usable = liveness == Liveness::Up && !rests_on_one_source;
         Some(Candidate {
-            item: Item { name, id, addr, liveness, instance: None },
+            item: Item { name, id, addr, liveness, rests_on_one_source, instance: None },
             labels,
-            facts: if liveness == Liveness::Up { Facts::STEADY } else { Facts::RULED_OUT },
+            facts: if is_usable { Facts::STEADY } else { Facts::RULED_OUT },
             level: self.node.suspicion(id, self.now),
         })
     }
@@ -142,8 +145,53 @@ fn exclusion(candidate: &Candidate<'_, Item<'_>>, query: &Query) -> Exclusion {
     let is_warned =
         item.liveness == Liveness::Up && (Suspicion::WARNED..Suspicion::ABSENT).contains(level);
     match item.instance {
+        _ if item.rests_on_one_source => Exclusion::SingleSource,
         _ if is_warned && !query.trusts(*level) => Exclusion::Warning,
         Some(instance) => instance.exclusion(),
         None => Exclusion::Member(item.liveness),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+    use crate::engine::levels::LevelWatch;
+    use crate::proto::test_network::{Net, addr, config, id};
+    use crate::services::{Layer, Registry, ServiceReason};
+    use crate::wire::service::Service;
+
+    /// Method: members 4 and 5 reach only host 1. They have a server each, and so has host 3.
+    #[test]
+    fn only_its_own_host_routes_to_a_member_that_rests_on_one_source() {
+        let mut net = Net::agents(3);
+        net.partition(&[4, 5], &[2, 3], true);
+        for member in [4, 5] {
+            net.start(member, config(member, 1), &[addr(1)]);
+        }
+        let server = Service::new("web".parse().unwrap(), ServiceReason::Alive);
+        for host in 3..=5 {
+            let now = net.now;
+            net.node_mut(host).edit_record(now).services = vec![server.clone()];
+        }
+        net.run_ms(40_000);
+        let all: BTreeSet<NodeId> = (1..=5).map(id).collect();
+        for (reader, last_listed) in [(1, 5), (2, 3)] {
+            let (mut layer, now) = (Layer::new(Registry::default(), net.node(reader)), net.now);
+            layer.take_events(net.node_mut(reader), now);
+            let (node, listing) = (net.node(reader), layer.board.listing());
+            assert_eq!(listing.iter().count(), 3, "it knows all servers");
+            let sources = Sources { node, listing, own_addr: addr(reader), now };
+            for (service, first_listed) in [(None, 1), ("web".parse().ok(), 3)] {
+                let query = Query { service, floor: Some(100), ..Query::default() };
+                let route = sources.route(&query);
+                let listed: BTreeSet<_> = route.targets.iter().map(|target| target.id).collect();
+                assert_eq!(listed, (first_listed..=last_listed).map(id).collect());
+                assert!(route.left_out.iter().all(|out| out.why == Exclusion::SingleSource));
+            }
+            let levels = LevelWatch::new().update(node, &all, true, now).unwrap();
+            assert_eq!(levels.single_source, (last_listed + 1..=5).map(id).collect());
+        }
     }
 }

@@ -14,6 +14,8 @@ pub enum Exclusion {
     Warning,
     Flapping,
     LocalOnly,
+    /// Only the word of one other member shows where its member is.
+    SingleSource,
     PortRefuses,
     SilentAgent,
     AddressTaken,
@@ -29,6 +31,7 @@ impl fmt::Display for Exclusion {
             Self::Warning => f.write_str("its host is silent, and under a warning"),
             Self::Flapping => f.write_str("it flaps"),
             Self::LocalOnly => f.write_str("it listens only on loopback"),
+            Self::SingleSource => f.write_str("only one other member reaches it"),
             Self::PortRefuses => f.write_str("its port refuses connections"),
             Self::SilentAgent => f.write_str("its agent is silent"),
             Self::AddressTaken => f.write_str("another member has its address"),

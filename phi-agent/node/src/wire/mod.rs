@@ -151,6 +151,7 @@
 //! 22    Whether the member still reaches absent hosts and their ports. Only routing uses it.
 //! 23    One bit for each service that is up, but has closed its port. The first has the lowest.
 //! 24    A whole record, which another member has recalled from its disk. It is the only field.
+//! 25    Up to eight present members that it knows from only one source. It gives way like 22.
 //!
 //! packet field
 //! 10    Limits a pull to some parts of the digest. Only members that send field 11 get it.

@@ -26,6 +26,8 @@ use crate::ident::{Incarnation, Name, NodeId};
 pub(crate) const CHUNK_BYTES: usize = 1_000;
 /// The most hosts that one member checks.
 pub(crate) const CHECKED_MAX: usize = 16;
+/// The most members that a record names as known from one source.
+const SINGLE_SOURCE_MAX: usize = 8;
 /// The most chunks of one record. The longest record of this version needs all.
 const CHUNKS_MAX: u8 = 8;
 const BYTES_MAX: usize = CHUNKS_MAX as usize * CHUNK_BYTES;
@@ -103,6 +105,8 @@ pub(crate) struct Content {
     pub(crate) is_unsaved: bool,
     /// The address of its host, if NAT makes others see it at another one.
     pub(crate) local_addr: Option<SocketAddr>,
+    /// The present members that it knows from only one source, which cannot see that itself.
+    pub(crate) single_source: List<NodeId, SINGLE_SOURCE_MAX>,
     /// Whether it comes from the disk of another member, and so may be out of date.
     pub(crate) is_recalled: bool,
 }
@@ -182,13 +186,14 @@ pub(crate) struct Chunk {
 
 impl Content {
     /// Returns whether it says only what its agent is. Such a record is never urgent.
-    pub(crate) const fn is_bare(&self) -> bool {
+    pub(crate) fn is_bare(&self) -> bool {
         self.labels.is_none()
             && self.services.is_empty()
             && self.values.is_none()
             && self.normal_loss_ppm.is_none()
             && !self.is_unsaved
             && self.local_addr.is_none()
+            && self.single_source.as_slice().is_empty()
             && !self.is_recalled
             && self.has_no_evidence()
     }
@@ -294,6 +299,7 @@ impl Content {
             self.is_unsaved.then_some((20, Vec::new())),
             list(22, &self.reaches).filter(|_| has_room_for_routing),
             (closed != 0 && has_room_for_routing).then(|| (23, bytes(&closed))),
+            list(25, self.single_source.as_slice()).filter(|_| has_room_for_routing),
         ];
         bytes(&fields.into_iter().flatten().collect::<Fields>())
     }
@@ -336,6 +342,7 @@ impl Content {
                 20 => content.is_unsaved = true,
                 22 => content.reaches = decode_reaches(&value)?,
                 23 => mark_closed_ports(&mut content.services, body::decode(&value)?),
+                25 => content.single_source = body::decode(&value)?,
                 _unknown => {}
             }
         }
@@ -591,6 +598,7 @@ mod tests {
             normal_loss_ppm: Some(100_000),
             local_addr: Some(([u16::MAX; 8], u16::MAX).into()),
             is_recalled: false,
+            single_source: List::default(),
         };
         content.set_link_reports(
             LinkReport::decode((id, 2, !0, !0, !0, !0)).map(|it| vec![it; 16]).unwrap(),

@@ -77,6 +77,9 @@ pub struct SelfObservation {
     /// The members from before its start that it has not met since, each with its address.
     #[doc(hidden)]
     pub not_met: Vec<(Name, SocketAddr)>,
+    /// The members that the rest of the cluster knows only through it.
+    #[doc(hidden)]
+    pub dependants: Vec<Name>,
     /// Its counters.
     pub stats: Stats,
     /// The agents that refuse this one, each with its reason.
@@ -111,6 +114,9 @@ pub struct MemberObservation {
     /// Whether it is a `Cluster` in some program, as far as its last record shows.
     #[doc(hidden)]
     pub is_embedded: bool,
+    /// Whether only the word of one other member shows where it is, so that no list has it.
+    #[doc(hidden)]
+    pub rests_on_one_source: bool,
     /// The version of its agent, once its record has arrived.
     pub version: Option<Name>,
     /// Its state.
@@ -191,6 +197,7 @@ impl SelfObservation {
     pub fn as_member(&self, now: Timestamp) -> MemberObservation {
         let identity = &self.config.identity;
         MemberObservation {
+            rests_on_one_source: false,
             id: identity.id,
             name: identity.name.clone(),
             addr: self.addr.unwrap_or(self.local_addr),
@@ -262,6 +269,7 @@ impl MemberObservation {
             labels: member.labels.clone(),
             values: record.and_then(|it| it.values.clone()).unwrap_or_default(),
             is_embedded: last_record.is_some_and(|it| it.body.content.values.is_some()),
+            rests_on_one_source: member.rests_on_one_source(),
             version: node.records().agent(member.id).cloned(),
             liveness,
             incarnation,

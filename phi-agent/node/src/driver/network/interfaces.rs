@@ -53,10 +53,16 @@ pub(crate) fn source_for(peer: SocketAddr) -> Option<IpAddr> {
 /// to join is told, so a seed must find out itself.
 pub(crate) fn own_addr(node: &Node, bound: SocketAddr) -> Option<SocketAddr> {
     node.addr().or_else(|| {
-        let peer = node.members().next()?.addr;
+        let peer = typical_peer(node)?;
         let ip = if bound.ip().is_unspecified() { source_for(peer)? } else { bound.ip() };
         Some(SocketAddr::new(ip, bound.port()))
     })
+}
+
+/// Returns the address of a member, on another host if there is any.
+fn typical_peer(node: &Node) -> Option<SocketAddr> {
+    let peers = || node.members().map(|member| member.addr);
+    peers().find(|peer| !peer.ip().is_loopback()).or_else(|| peers().next())
 }
 
 /// Returns the addresses at which a service of this host may listen.
@@ -70,7 +76,7 @@ pub(crate) fn host_addresses(node: &Node, bound: SocketAddr) -> HostAddresses {
     // What others call this host may be a gateway, whose ports say nothing about this host.
     let own = known_as.filter(|ip| all.contains(ip));
     let bound_to = Some(bound.ip()).filter(|ip| !ip.is_unspecified());
-    let ip = own.or(bound_to).or_else(|| source_for(node.members().next()?.addr));
+    let ip = own.or(bound_to).or_else(|| source_for(typical_peer(node)?));
     let advertises = node.config().identity.advertise.is_some();
     let agent =
         |ip| AgentAddress { ip, is_translated: advertises || known_as.is_some_and(|it| it != ip) };

@@ -10,16 +10,32 @@
 //! second. They learn it from a third host, which passes both on with a
 //! [mark](Presence::as_single_source). A marked report is never a second source, so a liar adds no
 //! more than [`BELIEVED_MAX`] members to any table, whatever it tells the others.
+//!
+//! Such a member only counts. Its address means something on the network of its source alone, so
+//! it is [never routed to](Member::rests_on_one_source), and another member may have it here.
+
+use std::net::SocketAddr;
+
+use phi_core::Timestamp;
 
 use super::commit::Membership;
 use crate::ident::NodeId;
-use crate::proto::send::{Transport, storm};
+use crate::proto::io::Change;
+use crate::proto::send::{Transport, storm, sync};
+use crate::proto::state::Liveness;
+use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
-use crate::wire::Presence;
+use crate::wire::{Finding, Presence};
 
 /// The most members that rest on one source. By default, one host can run as many.
 const BELIEVED_MAX: usize = 8;
+
+/// A neighbour that has sent no heartbeat for so many intervals is not just late.
+const HEARTBEATS_MISSED: u32 = 5;
+
+/// The beats between two pulls from such a neighbour. A report stays current for ten.
+const PULL_BEATS: u64 = 3;
 
 /// Returns whether to list the unknown member that `source` has `told` of, without a second source.
 pub(super) fn is_believed(
@@ -38,7 +54,47 @@ pub(super) fn is_believed(
     // With the mark, another member has already waited, and has found two.
     let is_due = told.is_single_source() && members.get(told.id).is_none()
         || is_insisted_on(told.id, source, members, net) && has_company();
-    is_due && has_room(members)
+    is_due && has_room(told, members)
+}
+
+/// Adds the process that `source` has `told` of to the table, with the mark.
+pub(super) fn admit(
+    told: &Presence,
+    source: NodeId,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    members.admit(&told.as_single_source(), told.addr, Some(source), net)?;
+    let uncounted = marked(members).filter(|member| is_uncounted(member));
+    if let Some(oldest) = uncounted.min_by_key(|member| member.since).map(|member| member.id)
+        && marked(members).count() > BELIEVED_MAX
+    {
+        members.dismiss(oldest, Change::Forgotten, &mut net.cx);
+    }
+    Ok(())
+}
+
+/// Reads the table of each neighbour that answers, but has long sent no heartbeat. It has other
+/// neighbours, which this node does not know. If all of them are behind it, no other host gets its
+/// news, or sees that its table differs.
+pub(super) fn on_beat(table: &Table, net: &mut Transport) {
+    if !net.cx.me.beat().is_multiple_of(PULL_BEATS) {
+        return;
+    }
+    for neighbour in table.neighbours() {
+        let Some(watch) = neighbour.active_watch() else { continue };
+        let last = watch.last_heartbeat().unwrap_or(Timestamp::ORIGIN).max(watch.signs.since());
+        let is_one_sided = net.cx.since(last) > neighbour.interval.get() * HEARTBEATS_MISSED;
+        if is_one_sided && neighbour.is_met() && !watch.is_unanswered() {
+            sync::pull(neighbour.id, net);
+        }
+    }
+}
+
+/// Returns whether a process that is said to be at `addr` does not answer there. Another one may:
+/// its successor after a deploy, or a member with the same address behind this host.
+pub(super) fn is_out_of_reach(addr: SocketAddr, table: &Table, net: &Transport) -> bool {
+    storm::stays_silent(addr, table, net) || table.is_met_at(addr)
 }
 
 /// Returns whether `id` rests on one source here, or did so before this node's start.
@@ -52,12 +108,22 @@ pub(super) fn is_known_as_such(id: NodeId, members: &Membership) -> bool {
 /// Returns whether `source` alone has long reported a member that is unknown here, and silent.
 fn is_insisted_on(id: NodeId, source: NodeId, members: &Membership, net: &Transport) -> bool {
     let then = net.cx.now - timing::SINGLE_SOURCE.of(net.cx.me.interval());
-    let is_silent = |addr| storm::stays_silent(addr, members, net);
+    let is_silent = |addr| is_out_of_reach(addr, members, net);
     // A known member counts already, and one source must not give it another address.
     members.get(id).is_none() && members.sources.place(id, source, then).is_some_and(is_silent)
 }
 
-/// Members that are gone keep their room, or a liar could fill the table with those.
-fn has_room(table: &Table) -> bool {
-    table.iter().filter(|member| member.is_single_source()).count() < BELIEVED_MAX
+/// Members that are gone keep their room, or a liar could fill the table with those. One that has
+/// left or expired counts on no side, so it gives way to one that does.
+fn has_room(told: &Presence, table: &Table) -> bool {
+    let counts = !matches!(told.finding, Finding::Left { .. }) && !told.has_expired();
+    marked(table).count() < BELIEVED_MAX || counts && marked(table).any(is_uncounted)
+}
+
+fn marked(table: &Table) -> impl Iterator<Item = &Member> {
+    table.iter().filter(|member| member.is_single_source())
+}
+
+fn is_uncounted(member: &Member) -> bool {
+    member.state.liveness == Liveness::Left || member.has_expired()
 }

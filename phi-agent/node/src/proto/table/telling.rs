@@ -47,6 +47,9 @@ impl Member {
     pub(crate) fn presence(&self, now: Timestamp) -> Presence {
         let gone_for = || (self.history.account != Account::Unknown).then(|| self.lasted(now));
         let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
+        // Otherwise the disk of this node would be the second source after a restart.
+        let placed =
+            if self.claims.is_addr_hearsay { Presence::SINGLE_SOURCE } else { self.path.placed };
         let presence = Presence {
             id: self.id,
             name: self.name.clone(),
@@ -55,7 +58,7 @@ impl Member {
             incarnation: self.state.incarnation,
             interval: self.interval,
             labels: self.labels.clone(),
-            placed: self.path.placed,
+            placed,
             finding: self.state.finding(now),
             lasted: Span::of(lasted.unwrap_or_default()),
             cause: self.known_cause().cloned(),

@@ -1,15 +1,20 @@
 //! Goal: members that reach only one host give no second majority, and a liar can add few.
 
+use std::net::SocketAddr;
 use std::time::Duration;
 
 use super::hostile::{datagram, fake_member};
-use crate::proto::test_network::{Net, addr, config};
+use crate::proto::table::rings::Rings;
+use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::{Change, Config};
 use crate::wire::{List, Message, Page, Presence};
 
 const SECOND: Duration = Duration::from_secs(1);
 
 /// The number of the first member that is behind a host.
 const FIRST_APP: u16 = 11;
+
+const TWO_EACH: [u16; 6] = [1, 1, 2, 2, 3, 3];
 
 struct Site {
     net: Net,
@@ -21,15 +26,52 @@ struct Site {
 impl Site {
     /// Starts one member behind each of the hosts in `homes`, and waits for a minute.
     fn new(hosts: u16, homes: &[u16]) -> Self {
-        let apps: Vec<_> = (FIRST_APP..).zip(homes.iter().copied()).collect();
-        let mut site = Self { net: Net::cluster(hosts), hosts: (1..=hosts).collect(), apps };
-        for (app, home) in site.apps.clone() {
-            let elsewhere = site.side(|host| host != home);
-            site.net.partition(&[app], &elsewhere, true);
-            site.net.start(app, config(app, 1), &[addr(home)]);
-        }
-        site.net.run(60 * SECOND);
+        let mut site = Self::of_hosts(hosts);
+        site.deploy(FIRST_APP, homes);
         site
+    }
+
+    fn of_hosts(hosts: u16) -> Self {
+        Self { net: Net::cluster(hosts), hosts: (1..=hosts).collect(), apps: Vec::new() }
+    }
+
+    /// Replaces all members behind hosts with new ones, whose numbers begin at `first`.
+    fn deploy(&mut self, first: u16, homes: &[u16]) {
+        self.deploy_with(first, homes, |app| config(app, 1));
+    }
+
+    fn deploy_with(&mut self, first: u16, homes: &[u16], config: impl Fn(u16) -> Config) {
+        let new = (first..).zip(homes.iter().copied()).collect();
+        for (old, _) in std::mem::replace(&mut self.apps, new) {
+            self.net.leave(old);
+            self.net.run(SECOND);
+        }
+        for (app, home) in self.apps.clone() {
+            let elsewhere = self.side(|host| host != home);
+            self.net.partition(&[app], &elsewhere, true);
+            self.net.start(app, config(app), &[addr(home)]);
+        }
+        self.net.run(60 * SECOND);
+    }
+
+    /// Returns three hosts. Each will have two members at the same two inner addresses.
+    fn with_same_addresses() -> Self {
+        let mut site = Self::of_hosts(3);
+        for (app, home) in (FIRST_APP..).zip(TWO_EACH) {
+            let inner = SocketAddr::from(([172, 17, 0, 2 + u8::from(app % 2 == 0)], 16_180));
+            let sibling = FIRST_APP + ((app - FIRST_APP) ^ 1);
+            site.net.translate(home, inner, app);
+            site.net.translate(sibling, inner, app);
+        }
+        site
+    }
+
+    /// Cuts the first host off, with the members behind it. Returns which sides hold a majority.
+    fn cut_off_first(&mut self) -> [bool; 2] {
+        let (near, far) = (self.side(|host| host == 1), self.side(|host| host != 1));
+        self.net.partition(&near, &far, true);
+        self.net.run(20 * SECOND);
+        [self.holds_majority(&near), self.holds_majority(&far)]
     }
 
     /// Returns some hosts, and the members behind them.
@@ -40,6 +82,26 @@ impl Site {
 
     fn counts(&self) -> Vec<(usize, usize)> {
         self.side(|_| true).into_iter().map(|member| self.net.counted(member)).collect()
+    }
+
+    /// Returns the members that `reader` counts, but must not route to.
+    fn unrouted(&self, reader: u16) -> Vec<&str> {
+        let unrouted =
+            self.net.node(reader).members().filter(|member| member.rests_on_one_source());
+        unrouted.map(|member| member.name.as_str()).collect()
+    }
+
+    fn dependants(&self, host: u16) -> Vec<&str> {
+        self.net.node(host).dependants().into_iter().map(|member| member.name.as_str()).collect()
+    }
+
+    /// Starts one member that talks to the first host at `gateway`, and is seen at `own`.
+    fn start_inner(&mut self, gateway: SocketAddr, own: SocketAddr) {
+        self.net.translate(1, own, FIRST_APP);
+        self.net.translate(FIRST_APP, gateway, 1);
+        self.net.partition(&[FIRST_APP], &[2, 3], true);
+        self.net.start(FIRST_APP, config(FIRST_APP, 1), &[gateway]);
+        self.net.run(30 * SECOND);
     }
 
     fn holds_majority(&self, side: &[u16]) -> bool {
@@ -113,6 +175,122 @@ fn such_members_still_count_after_restarts_and_are_ordinary_once_they_are_reache
     site.net.heal();
     site.net.run(60 * SECOND);
     assert_eq!((site.counts(), single_source(&site.net)), (vec![(5, 5); 5], 0));
+}
+
+#[test]
+fn the_same_inner_addresses_on_each_host_give_one_majority() {
+    let mut site = Site::with_same_addresses();
+    site.deploy(FIRST_APP, &TWO_EACH);
+    assert_eq!(site.counts(), [(9, 9); 9]);
+    site.net.upgrade(2, 2 * SECOND, &[addr(1)]);
+    site.net.upgrade(FIRST_APP, 2 * SECOND, &[addr(1)]);
+    site.net.run(15 * SECOND);
+    assert_eq!(site.counts(), [(9, 9); 9], "after restarts");
+    assert_eq!(site.cut_off_first(), [false, true]);
+}
+
+#[test]
+fn the_same_names_at_those_addresses_cause_an_alarm() {
+    let mut site = Site::with_same_addresses();
+    site.deploy_with(FIRST_APP, &TWO_EACH, |app| {
+        let mut config = config(app, 1);
+        config.identity.name = format!("app-{}", app % 2).parse().unwrap();
+        config
+    });
+    for host in 1..=3 {
+        let mut events = site.net.events.iter().filter(|(observer, _)| *observer == host);
+        assert!(events.any(|(_, event)| matches!(event.change, Change::NameTaken { .. })));
+        assert_eq!(site.net.counted(host), (9, 9));
+    }
+}
+
+#[test]
+fn members_that_have_left_make_room_for_the_next_deploy() {
+    let mut site = Site::of_hosts(3);
+    for first in [20, 30, 40] {
+        site.deploy(first, &[1; 4]);
+        assert_eq!(site.counts(), [(7, 7); 7], "from {first} on");
+    }
+    assert_eq!(site.net.node(2).members().count(), 2 + 8);
+    assert_eq!(site.cut_off_first(), [true, false]);
+}
+
+#[test]
+fn a_host_whose_neighbours_are_all_behind_it_gives_one_majority() {
+    let hides_host = |first: &u16| {
+        let mut rings = Rings::new(config(1, 1).observers);
+        (1..=3).chain(*first..first + 4).for_each(|member| rings.insert(id(member)));
+        rings.observers(id(1), &|_| false).is_disjoint(&[id(2), id(3)].into())
+    };
+    let mut site = Site::of_hosts(3);
+    site.deploy((FIRST_APP..1_000).find(hides_host).unwrap(), &[1; 4]);
+    assert_eq!(site.counts(), [(7, 7); 7]);
+    assert_eq!(site.cut_off_first(), [true, false]);
+}
+
+#[test]
+fn the_word_of_the_only_other_host_is_no_reason_to_route_even_after_a_restart() {
+    let mut site = Site::new(2, &[1]);
+    assert_eq!((site.counts(), site.unrouted(2)), (vec![(3, 3); 3], vec!["n11"]));
+    site.net.upgrade(2, 2 * SECOND, &[addr(1)]);
+    site.net.run(15 * SECOND);
+    assert_eq!((site.counts(), site.unrouted(2)), (vec![(3, 3); 3], vec!["n11"]));
+    site.net.heal();
+    site.net.run(60 * SECOND);
+    assert_eq!(site.unrouted(2), [""; 0]);
+}
+
+#[test]
+fn a_single_program_on_loopback_routes_to_the_hosts_that_its_own_one_reaches() {
+    let mut site = Site::of_hosts(3);
+    site.start_inner("127.0.0.1:16180".parse().unwrap(), "127.0.0.1:7001".parse().unwrap());
+    assert_eq!((site.net.counted(FIRST_APP), site.unrouted(FIRST_APP)), ((4, 4), vec![]));
+}
+
+/// Method: another host reports a member at the same inner address. So the host says hello there,
+/// and its own member answers where it sees the host.
+#[test]
+fn the_inner_address_of_a_host_reaches_no_other_host() {
+    for addresses in
+        [["127.0.0.1:16180", "127.0.0.1:7001"], ["172.17.0.1:16180", "172.17.0.2:16180"]]
+    {
+        let [gateway, inner]: [SocketAddr; 2] = addresses.map(|addr| addr.parse().unwrap());
+        let mut site = Site::of_hosts(3);
+        site.net.upgrade(1, SECOND, &[addr(2)]);
+        site.start_inner(gateway, inner);
+        let members = List::first_of(vec![Presence { addr: inner, ..fake_member(1) }]);
+        let page = Page { incarnation: site.net.node(2).incarnation(), members };
+        let bytes = datagram(&site.net, 2, 1, Message::Page(page));
+        site.net.deliver(1, addr(2), &bytes);
+        site.net.run(10 * SECOND);
+        assert_eq!(site.net.node(2).member(id(1)).unwrap().addr, addr(1));
+        // A host cannot tell a container from a member on a second network.
+        let own = if gateway.ip().is_loopback() { addr(1) } else { gateway };
+        assert_eq!(site.net.node(1).addr(), Some(own));
+    }
+}
+
+#[test]
+fn a_host_knows_the_members_that_must_leave_before_it() {
+    let mut site = Site::new(3, &[1, 1]);
+    assert_eq!(site.dependants(1), ["n11", "n12"]);
+    for other in [2, 3, FIRST_APP] {
+        assert_eq!(site.dependants(other), [""; 0], "n{other} is the link for no member");
+    }
+    site.net.upgrade(1, 2 * SECOND, &[addr(2)]);
+    site.net.run(10 * SECOND);
+    assert_eq!(site.dependants(1), ["n11", "n12"], "after a restart");
+
+    site.deploy(FIRST_APP, &[]);
+    assert_eq!(site.dependants(1), [""; 0]);
+    site.net.leave(1);
+    site.net.run(15 * SECOND);
+    assert_eq!([site.net.counted(2), site.net.counted(3)], [(2, 2); 2]);
+}
+
+#[test]
+fn a_member_that_the_others_do_not_count_need_not_leave_first() {
+    assert_eq!(Site::new(3, &[1]).dependants(1), [""; 0]);
 }
 
 /// Lets host 1 tell host `to` of twelve invented members, from the number `first` on.
