@@ -1,11 +1,13 @@
 //! What happens in a world, as the checkers, the summary and the story see it.
 
+use std::net::IpAddr;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 use serde::Serialize;
 
 use super::listing::Listing;
+use super::place::HostId;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::{Majority, Step, Suspicion, WaitReason};
 
@@ -134,6 +136,10 @@ pub(super) enum Observation<'a> {
     TakenForReplaced { host: usize },
     /// A deploy has taken a step.
     Deploy(DeployNews),
+    /// No member has joined or left for so long that all must count the same, or nearly.
+    HadTimeToConverge,
+    /// The list of `reader` has the member on `subject`, or one of its servers, at `ip`.
+    Target { reader: HostId, subject: HostId, ip: IpAddr },
     /// Time passed.
     Tick,
 }

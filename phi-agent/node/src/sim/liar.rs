@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::place::{Address, HostId, Place};
+use super::place::{Address, HostId, Place, Scope};
 use super::process::Packet;
 use super::rng::SimRng;
 use crate::ident::{Incarnation, KeyId, NodeId, SessionId};
@@ -202,7 +202,7 @@ impl Liar {
         Some(Presence {
             id: NodeId::from_bits(u128::from(self.rng.bits()) << 64),
             name: "elsewhere".parse().ok()?,
-            addr: Address { number, moves: 9 }.socket_addr(),
+            addr: Address { number, moves: 9, scope: Scope::World }.socket_addr(),
             session: SessionId::from_bits(self.rng.bits().into()),
             incarnation: Incarnation::of_start(1),
             interval: Interval::new(Duration::from_secs(1))?,

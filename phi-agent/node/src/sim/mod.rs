@@ -32,7 +32,9 @@
 //! - `partitions`: partitions last for up to 90 s, in one direction or both, among 3 to 16 members.
 //!   Meanwhile, hosts boot, pause, resume, lose power and swap addresses, and whole sides stall.
 //!   Some hosts are ephemeral, and some share a name.
-//!   One run in eight has 24 to 40 members with shrunk limits, which meet the rules for hundreds.
+//!   One run in five has 3 to 6 hosts, and up to eight members that each reach only one of them.
+//!   These may share addresses, and are deployed up to three times before the faults. Of the other
+//!   runs, one in eight has 24 to 40 members with shrunk limits, which meet the rules for hundreds.
 //! - `graphs`: among 4 to 9 members, all links break for good, except those of a connected graph:
 //!   two sites with up to three links between them, a chain, a ring, a tree or a random mesh.
 //! - `services`: programs, their `phi beat`, hosts and whole zones die, only seem to, or go into
@@ -114,6 +116,7 @@
 //! - `repeated-failure`: each process marks only one event per outage as `newly_failed`.
 //! - `lists`: an embedded member's events match its list, which converges to the running members
 //!   and their latest values (`agree-within`).
+//! - `paths`: no list has a member or a server that is on the inner network of another host.
 //! - `tenure`: an embedded member keeps no tenure for `down-within` in a minority, and gets none
 //!   back that it has lost.
 //! - `deploys`: without a partition, a deploy keeps the majority if pods leave, or are killed at

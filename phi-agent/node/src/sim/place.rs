@@ -24,22 +24,47 @@ impl HostId {
     }
 }
 
-/// An address in the world: `10.moves.number`, with two bytes for the number.
+/// Where an address has a meaning.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Scope {
+    World,
+    /// On the network of one host's containers, which has no way out.
+    Internal,
+    /// On one host.
+    Loopback,
+}
+
+/// An address: `10.moves.number` in the world, with two bytes for the number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Address {
     /// At first, that of its host. No two hosts have the same number at a time.
     pub(super) number: u16,
     /// How often the holders of that number had moved before this address.
     pub(super) moves: u8,
+    pub(super) scope: Scope,
 }
 
 impl Address {
+    /// Returns the address that each host has in an inner `scope`.
+    pub(super) const fn gateway(scope: Scope) -> Self {
+        Self { number: 1, moves: 0, scope }
+    }
+
+    pub(super) fn is_gateway(self) -> bool {
+        self.scope != Scope::World && self == Self::gateway(self.scope)
+    }
+
     /// Returns the address of the agent at `addr`, if that belongs to this world.
     pub(super) fn of(addr: SocketAddr) -> Option<Self> {
         let SocketAddr::V4(addr) = addr else { return None };
-        let [ten, moves, high, low] = addr.ip().octets();
+        let (scope, moves, high, low) = match addr.ip().octets() {
+            [10, moves, high, low] => (Scope::World, moves, high, low),
+            [172, 17, high, low] => (Scope::Internal, 0, high, low),
+            [127, 0, high, low] => (Scope::Loopback, 0, high, low),
+            _ => return None,
+        };
         let number = u16::from_be_bytes([high, low]);
-        (ten == 10 && addr.port() == PORT).then_some(Self { number, moves })
+        (addr.port() == PORT).then_some(Self { number, moves, scope })
     }
 
     /// Like [`of`](Self::of), for any port.
@@ -49,7 +74,12 @@ impl Address {
 
     pub(super) fn socket_addr(self) -> SocketAddr {
         let [high, low] = self.number.to_be_bytes();
-        SocketAddr::from(([10, self.moves, high, low], PORT))
+        let ip = match self.scope {
+            Scope::World => [10, self.moves, high, low],
+            Scope::Internal => [172, 17, high, low],
+            Scope::Loopback => [127, 0, high, low],
+        };
+        SocketAddr::from((ip, PORT))
     }
 }
 
@@ -63,7 +93,7 @@ pub(super) struct Place {
 impl Place {
     /// Returns `host` at its first address.
     pub(super) const fn first(host: HostId) -> Self {
-        Self { host, address: Address { number: host.0, moves: 0 } }
+        Self { host, address: Address { number: host.0, moves: 0, scope: Scope::World } }
     }
 
     pub(super) fn addr(self) -> SocketAddr {
@@ -131,8 +161,10 @@ mod tests {
     /// Goal: an address can be read back, and foreign addresses are rejected.
     #[test]
     fn addresses_lead_back() {
-        let address = Address { number: 999, moves: 3 };
-        assert_eq!(Address::of(address.socket_addr()), Some(address));
+        for (scope, moves) in [(Scope::World, 3), (Scope::Internal, 0), (Scope::Loopback, 0)] {
+            let address = Address { number: 999, moves, scope };
+            assert_eq!(Address::of(address.socket_addr()), Some(address));
+        }
         for foreign in ["10.0.0.1:1", "192.168.0.1:16180", "[::1]:16180"] {
             assert_eq!(Address::of(foreign.parse().expect("an address")), None);
         }

@@ -18,6 +18,7 @@ mod lists;
 mod majority;
 mod missed_failure;
 mod numbering;
+mod paths;
 mod records;
 mod repeated_failure;
 mod resurrection;
@@ -96,6 +97,7 @@ impl Checkers {
             ("traffic", Box::new(traffic::Traffic::new(hosts, scenario.interval, normal_within))),
             ("events", Box::new(numbering::Events::new(hosts))),
             ("lists", Box::new(lists::Lists::new(normal_within))),
+            ("paths", Box::new(paths::Paths::new(scenario.inner.clone()))),
             ("tenure", Box::new(tenure::Tenures::new(bounds.down_within))),
             ("deploys", Box::new(deploys::Deploys::default())),
         ];

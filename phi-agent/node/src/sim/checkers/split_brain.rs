@@ -147,6 +147,8 @@ impl Checker for SplitBrain {
             }
             // No program can ask the process until it has run again.
             Observation::Pause { host, .. } => _ = self.holders.remove(&host),
+            // Members that are not counted by now are the fault that this looks for.
+            Observation::HadTimeToConverge => self.converged = Some(truth.turnover),
             Observation::TakenForReplaced { host } => _ = self.removed_twins.insert(host),
             Observation::Tick => {
                 // Views lag behind the cuts, so they show convergence only after a quiet time.

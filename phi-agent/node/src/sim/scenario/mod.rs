@@ -4,6 +4,7 @@ mod deploys;
 mod graphs;
 mod handover;
 mod identities;
+mod inner;
 mod mixed;
 mod named;
 mod outages;
@@ -29,6 +30,7 @@ use crate::proto::{Config, FORGET_AFTER, Profile};
 use crate::sim::spelling::nearest;
 use crate::wire::Labels;
 pub(super) use deploys::{Deploys, Legacy, Step, Stop};
+pub(super) use inner::InnerMembers;
 pub use mixed::random_faults;
 pub use named::{NAMED, Named};
 pub(super) use prelude::Prelude;
@@ -79,6 +81,9 @@ pub struct Scenario {
     pub(super) faults: Faults,
     /// The blackouts before the random faults of one seed. `duration` includes their time.
     pub(super) prelude: Prelude,
+    /// The members of one seed that reach only one host. `duration` includes the time for their
+    /// deploys, but `nodes` does not include them.
+    pub(super) inner: InnerMembers,
     /// The labels of the first members. The others have none.
     pub(super) labels: Vec<Labels>,
     /// The number in the name of each of the first members. The others have that of their host.
@@ -115,6 +120,9 @@ pub(super) enum Draw {
     /// What those with shrunk limits become. They have no programs, which would make them slow.
     #[serde(skip)]
     LargePartitions,
+    /// What those become in which some members reach only one host. All members run programs.
+    #[serde(skip)]
+    InnerPartitions,
     /// Only the links of a fixed graph work.
     Graphs,
     /// All hosts run programs, which fail by themselves, with their host, or only seem to.
@@ -209,6 +217,7 @@ impl Scenario {
             drift_ppm_max: 50,
             faults: Faults::Planned(Vec::new()),
             prelude: Prelude::default(),
+            inner: InnerMembers::default(),
             labels: Vec::new(),
             names: Vec::new(),
             narrated: None,
@@ -282,6 +291,9 @@ impl Scenario {
     /// Returns this scenario with the size, the kind of partitions, the names and the prelude that
     /// `seed` gives it.
     pub(super) fn sized_by(&self, seed: u64) -> Cow<'_, Self> {
+        if let Some(with_inner_members) = self.with_inner_members(seed) {
+            return Cow::Owned(with_inner_members);
+        }
         let mut sized = self.with_drawn_size(seed);
         // A deploy replaces its pods, and so clears what was learnt about them.
         let is_random = matches!(self.faults, Faults::Random(_)) && !self.has_deploys();
@@ -291,6 +303,20 @@ impl Scenario {
             sized.duration += sized.prelude.length();
         }
         sized
+    }
+
+    fn with_inner_members(&self, seed: u64) -> Option<Self> {
+        if !matches!(self.faults, Faults::Random(Draw::Partitions)) {
+            return None;
+        }
+        let inner = InnerMembers::draw(self.nodes, seed)?;
+        let (nodes, duration) = (inner.hosts, self.duration + inner.lead);
+        let mut labels = vec![Labels::default(); nodes];
+        if inner.are_ephemeral {
+            labels.resize(nodes + inner.all.len(), Labels::default().ephemeral().ok()?);
+        }
+        let faults = Faults::Random(Draw::InnerPartitions);
+        Some(Self { nodes, duration, faults, inner, labels, ..self.clone() })
     }
 
     fn with_drawn_size(&self, seed: u64) -> Cow<'_, Self> {
@@ -417,7 +443,10 @@ impl Scenario {
 
     /// Returns whether the hosts run programs and report them as services.
     pub(super) const fn has_programs(&self) -> bool {
-        matches!(self.faults, Faults::Random(Draw::Services | Draw::PartialPartitions))
+        matches!(
+            self.faults,
+            Faults::Random(Draw::Services | Draw::PartialPartitions | Draw::InnerPartitions)
+        )
     }
 
     /// Returns whether operators work in the world, in place of faults.
@@ -451,7 +480,8 @@ impl Scenario {
     /// Returns the faults of one seed, in order of time.
     pub(super) fn faults(&self, seed: u64) -> Vec<Fault> {
         let mut rng = SimRng::new(seed, 1);
-        let (nodes, duration) = (self.nodes, self.duration.saturating_sub(self.prelude.length()));
+        let lead = self.prelude.length() + self.inner.lead;
+        let (nodes, duration) = (self.nodes, self.duration.saturating_sub(lead));
         let mut partitions = |partial_share| {
             partitions::draw(nodes, duration, self.tolerated_pause(), partial_share, &mut rng)
         };
@@ -462,6 +492,11 @@ impl Scenario {
             Faults::Random(Draw::Partitions) => partitions(0.0),
             Faults::Random(Draw::LargePartitions) => partitions(0.25),
             Faults::Random(Draw::PartialPartitions) => partitions(0.8),
+            Faults::Random(Draw::InnerPartitions) => {
+                let mut faults = partitions(0.0);
+                self.inner.insert(&mut faults, &mut rng);
+                faults
+            }
             Faults::Random(Draw::Graphs) => graphs::draw(nodes, &mut rng),
             Faults::Random(Draw::Services) => outages::draw(nodes, duration, &mut rng),
             Faults::Random(Draw::OrdinaryDays | Draw::LongLife | Draw::Routing | Draw::Jobs) => {

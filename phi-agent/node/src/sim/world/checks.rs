@@ -120,6 +120,7 @@ impl World {
         }
         self.compare_records();
         (0..self.hosts.len()).for_each(|observer| self.ask_about_services(observer));
+        (0..self.hosts.len()).for_each(|reader| self.read_lists(HostId::new(reader)));
         self.check(Observation::Tick);
     }
 
@@ -137,7 +138,8 @@ impl World {
 
     pub(super) fn resolve_seeds(&mut self) {
         let seeds = self.seeds();
-        for index in 0..self.hosts.len() {
+        // The seed of an inner member is its host, whose inner address never changes.
+        for index in 0..self.hosts.len() - self.scenario.inner.all.len() {
             self.tell(HostId::new(index), Input::Seeds { addrs: &seeds, has_unresolved: false });
         }
     }

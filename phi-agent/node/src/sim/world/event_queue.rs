@@ -33,6 +33,8 @@ pub(super) enum Event {
     Deploy(Step),
     /// All pods look up the name that lists them.
     LookUpPods,
+    /// The deploys of the members that reach only one host are long over.
+    SettleInnerMembers,
     Tick,
     /// Traffic counts from now on.
     CountTraffic,

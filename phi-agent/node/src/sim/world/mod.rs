@@ -4,6 +4,7 @@ mod deploys;
 mod embedded;
 mod event_queue;
 mod faults;
+mod inner;
 mod inspect;
 
 mod checks;
@@ -102,8 +103,9 @@ impl World {
         let copied = |fault| Fault::hosts_of(fault, HostFault::CopyIdentity);
         let copies = faults.iter().filter_map(copied).map(Hosts::len).sum::<usize>();
         let deploys = scenario.deploys(seed);
+        let later = copies + deploys.later_pods + scenario.inner.all.len();
         let mut rng = SimRng::new(seed, 2);
-        let mut hosts: Vec<Host> = (0..scenario.nodes + copies + deploys.later_pods)
+        let mut hosts: Vec<Host> = (0..scenario.nodes + later)
             .map(|index| host(index, scenario.drift_ppm_max, &mut rng))
             .collect();
         let originals: Vec<NodeId> = faults
@@ -150,6 +152,7 @@ impl World {
         world.network.recorded = scenario.recorded.clone();
         world.schedule_start();
         world.schedule_deploys(deploys);
+        world.schedule_inner_members();
         world
     }
 
@@ -235,6 +238,7 @@ impl World {
             Event::RunEmbedders => self.run_embedders(),
             Event::Deploy(step) => self.deploy(step),
             Event::LookUpPods => self.look_up_pods(),
+            Event::SettleInnerMembers => self.settle_inner_members(),
             Event::Tick => self.tick(),
             Event::CountTraffic => self.hosts.iter_mut().for_each(|host| host.sent_bytes = 0),
         }

@@ -12,7 +12,7 @@ use crate::proto::NodeControl as _;
 use crate::sim::history::{Change, Named, Observation};
 use crate::sim::host::Arrival;
 use crate::sim::network::{Damage, Fate};
-use crate::sim::place::{Address, HostId, Place};
+use crate::sim::place::{Address, HostId, Place, Scope};
 use crate::sim::process::{
     AROUND_BYTES, Outputs, Packet, Process, below, damaged_place, is_repair, wire_len,
 };
@@ -288,8 +288,12 @@ impl World {
         }
         for (to, bytes) in outputs.datagrams.drain(..) {
             // A lie can make a node send to an address outside of the world.
-            if let Some(to) = Address::of(to).map(|address| self.place_of(address)) {
+            let Some(address) = Address::of(to) else { continue };
+            if let Some(to) = self.place_of(from.host, address) {
                 self.send(Flight { from, to, sent: self.now, packet: Packet::Datagram(bytes) });
+            } else if address.scope == Scope::Loopback {
+                let host = self.scenario.inner.machine_of(from.host);
+                self.refuse(from, Place { host, address }, bytes);
             }
         }
         for connect in outputs.connects.drain(..) {
@@ -297,16 +301,20 @@ impl World {
                 Connect::Host(addr) => (Address::of(addr), Packet::Connect),
                 Connect::Port(addr) => (Address::of_host(addr), Packet::Dial(addr.port())),
             };
-            if let Some(to) = to.map(|address| self.place_of(address)) {
+            if let Some(to) = to.and_then(|address| self.place_of(from.host, address)) {
                 self.enter_network(Flight { from, to, sent: self.now, packet });
             }
         }
     }
 
-    /// Returns where the network takes a packet for `address`. That host may have moved on.
-    fn place_of(&self, address: Address) -> Place {
+    /// Returns where the network takes a packet of `sender` for `address`, if anywhere. That host
+    /// may have moved on.
+    fn place_of(&self, sender: HostId, address: Address) -> Option<Place> {
+        if address.scope != Scope::World {
+            return self.inner_place(sender, address);
+        }
         let host = self.swapped.get(&address.number).copied().unwrap_or(HostId(address.number));
-        Place { host, address }
+        Some(Place { host, address })
     }
 
     /// Sends a datagram and counts its bytes.
@@ -320,7 +328,8 @@ impl World {
     }
 
     /// Puts a packet into the network.
-    fn enter_network(&mut self, flight: Flight) {
+    fn enter_network(&mut self, mut flight: Flight) {
+        self.pass_gateway(&mut flight);
         let now = self.now;
         let Flight { from, to, sent, mut packet } = flight;
         let bytes = match &packet {
