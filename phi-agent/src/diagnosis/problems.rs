@@ -107,7 +107,7 @@ fn missed(
         Liveness::Up | Liveness::Suspect | Liveness::Left => (Kind::Suspect, what),
     };
     Some(Problem {
-        since_is_bound: false,
+        since_is_bound: member.since_is_bound,
         service: None,
         kind,
         name: Some(member.name.clone()),

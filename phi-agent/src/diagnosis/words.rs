@@ -277,12 +277,14 @@ pub(crate) fn exact_time(rfc3339: &str, age_s: f64) -> String {
 /// is up or missing.
 pub(crate) fn since(member: &MemberView) -> Option<(String, String)> {
     let age = member.state_age_s?;
-    Some((time(member.since.as_ref()?, age), coarse(age)))
+    let at_least = if member.since_is_bound { "at least " } else { "" };
+    let since = time_or_bound(member.since.as_ref()?, age, member.since_is_bound);
+    Some((since, format!("{at_least}{}", coarse(age))))
 }
 
 /// Returns when a member that is away should be back.
 pub(crate) fn due(member: &MemberView) -> Option<String> {
-    Some(time(member.back_by.as_ref()?, member.back_within_s?))
+    Some(time_or_bound(member.back_by.as_ref()?, member.back_within_s?, member.since_is_bound))
 }
 
 /// Returns the wall-clock time that is this much after `rfc3339`, in the format of the API.

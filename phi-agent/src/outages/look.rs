@@ -7,12 +7,12 @@ use phi_core::Timestamp;
 use phi_node::ident::{Name, NodeId};
 use phi_node::internal::driver::{Figures, News, Stale};
 use phi_node::internal::proto::{Change, Liveness, Standing};
-use phi_node::internal::services::{ServiceEvent, ServiceObservation, ServiceReason, ServiceState};
+use phi_node::internal::services::{ServiceObservation, ServiceReason, ServiceState};
 use phi_node::internal::wire::{Cause, Span};
 
 use crate::diagnosis::words;
 use crate::views::change::WhyView;
-use crate::views::services::ServiceEventView;
+use crate::views::services::ServiceView;
 
 /// The verdicts of a partition, and the returns after it, take this many intervals to arrive.
 const SETTLING_INTERVALS: u32 = 10;
@@ -201,11 +201,6 @@ fn of_service(service: &ServiceObservation, now: Timestamp) -> State {
         reach: Reach::Unclear,
         // Serde has the spelling of the API.
         reason: serde_json::json!(service.reason).as_str().unwrap_or_default().to_owned(),
-        why: story(service, now),
+        why: ServiceView::new(service, now).story(),
     })
-}
-
-fn story(service: &ServiceObservation, at: Timestamp) -> String {
-    let event = ServiceEvent { number: 0, at, service: service.clone(), is_newly_failed: false };
-    ServiceEventView::new(&event).service.story()
 }

@@ -62,6 +62,9 @@ pub struct MemberView {
     pub since: Option<String>,
     /// How long it has been in that state (s), or null.
     pub state_age_s: Option<f64>,
+    /// Whether that state may be much older. An announced absence then also ends earlier.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub since_is_bound: bool,
     /// When its agent started, as wall-clock time for people. Null if it is gone, or if that is not
     /// known yet.
     pub agent_since: Option<String>,
@@ -246,6 +249,7 @@ impl MemberView {
             }),
             since: lasted.map(|lasted| wall_before(as_of, lasted)),
             state_age_s: lasted.map(seconds),
+            since_is_bound: is_known && member.since_is_bound,
             agent_since: member.runs_for.map(|age| wall_before(as_of, age)),
             agent_age_s: member.runs_for.map(seconds),
             incarnation: member.incarnation,

@@ -272,4 +272,4 @@ def outages_after_rollback(program: Path) -> Figures:
         }
 
 
-OUTAGES = (post_mortem, outages_after_rollback)
+OUTAGES = (post_mortem, dates_after_stall_and_power_cut, outages_after_rollback)

@@ -140,7 +140,7 @@ impl Runner {
                 tokio::task::yield_now().await; // other tasks must run even during a flood
             }
         }
-        self.finish().await;
+        Box::pin(self.finish()).await;
     }
 
     /// Writes the last state to the disk, and reports the result of the graceful leave.
@@ -326,7 +326,9 @@ impl Runner {
         own: Observation,
     ) -> Observation {
         for member in &mut members {
-            self.outputs.dates.correct(member);
+            let learned =
+                self.engine.node().member(member.id).map_or(own.as_of, |known| known.since);
+            self.outputs.dates.correct(member, learned);
         }
         Observation { members, ..own }
     }

@@ -50,7 +50,9 @@ impl Dates {
         }
     }
 
-    pub(crate) fn correct(&self, member: &mut MemberObservation) {
+    /// Corrects a member whose state the agent has `learned` at that time.
+    pub(crate) fn correct(&self, member: &mut MemberObservation, learned: Timestamp) {
+        member.since_is_bound = self.stalls.may_have_delayed(learned);
         if member.liveness == Liveness::Down {
             member.lasted = member.lasted.max(self.age(member.id, member.incarnation));
         }
@@ -85,7 +87,7 @@ mod tests {
         ] {
             let verdicts = [((dead.id, incarnation), date)].into();
             let mut member = dead.clone();
-            Dates { verdicts, ..Dates::default() }.correct(&mut member);
+            Dates { verdicts, ..Dates::default() }.correct(&mut member, net.now);
             assert_eq!((member.lasted >= DAY, member.lasted == dead.lasted), (is_old, !is_old));
         }
     }

@@ -125,6 +125,9 @@ pub struct MemberObservation {
     pub incarnation: Incarnation,
     /// How long it has been in this state, as far as this node has heard.
     pub lasted: Duration,
+    /// Whether that state, and any announcement, may be much older, because this node was stalled.
+    #[doc(hidden)]
+    pub since_is_bound: bool,
     /// How long its process has been running, if it is there and this node knows.
     #[doc(hidden)]
     pub runs_for: Option<Duration>,
@@ -208,6 +211,7 @@ impl SelfObservation {
             liveness: Liveness::Up,
             incarnation: identity.incarnation,
             lasted: now - self.started,
+            since_is_bound: false,
             runs_for: Some(now - self.started),
             unconfirmed: false,
             has_expired: false,
@@ -274,6 +278,7 @@ impl MemberObservation {
             liveness,
             incarnation,
             lasted: member.lasted(now),
+            since_is_bound: false,
             runs_for: member.runs_for(now),
             unconfirmed: member.unconfirmed,
             has_expired: member.has_expired(),
