@@ -75,24 +75,27 @@ impl InnerMembers {
         } else {
             (Duration::ZERO, ROLLOUT)
         };
+        // The home of each member of one deploy, and its place among the addresses of that deploy.
+        let mut slots = Vec::new();
+        for (place, home) in homes.into_iter().map(HostId::new).enumerate() {
+            let first = if shares_addresses { 0 } else { place * BELIEVED_MAX };
+            slots.extend((first..first + each).map(|offset| (home, offset)));
+        }
         let mut all = Vec::new();
         let mut begins = FIRST_START;
         for deploy in 0..=deploys {
             let next = begins + start_delay + DEPLOY_PAUSE;
-            for (place, home) in homes.iter().enumerate() {
-                let of_home = if shares_addresses { 0 } else { place * BELIEVED_MAX };
-                let of_deploy = if reuses_addresses { 0 } else { deploy * 32 };
-                for slot in 0..each {
-                    let number = u16::try_from(2 + of_deploy + of_home + slot).ok()?;
-                    let starts_at = begins + start_delay + rng.between(Duration::ZERO, ROLLOUT);
-                    let leaves_at = next + leave_delay + rng.between(Duration::ZERO, ROLLOUT);
-                    all.push(InnerMember {
-                        home: HostId::new(*home),
-                        address: Address { number, moves: 0, scope },
-                        starts_at,
-                        leaves_at: (deploy < deploys).then_some(leaves_at),
-                    });
-                }
+            let of_deploy = usize::from(!reuses_addresses) * deploy * 32;
+            for (home, offset) in &slots {
+                let number = u16::try_from(2 + of_deploy + offset).ok()?;
+                let starts_at = begins + start_delay + rng.between(Duration::ZERO, ROLLOUT);
+                let leaves_at = next + leave_delay + rng.between(Duration::ZERO, ROLLOUT);
+                all.push(InnerMember {
+                    home: *home,
+                    address: Address { number, moves: 0, scope },
+                    starts_at,
+                    leaves_at: (deploy < deploys).then_some(leaves_at),
+                });
             }
             begins = next;
         }
@@ -132,20 +135,24 @@ impl InnerMembers {
     /// Makes time for the deploys before the `faults` of the hosts, and adds those that concern the
     /// inner members.
     pub(super) fn insert(&self, faults: &mut Vec<Fault>, rng: &mut SimRng) {
-        let staying = || self.iter().filter(|(_, member)| member.leaves_at.is_none());
         for fault in faults.iter_mut() {
             fault.at += self.lead;
-            let Action::Host(hosts, what) = &mut fault.action else { continue };
-            for (host, member) in staying() {
-                // They share the power of their host. A stall or crash of its agent may spare them.
-                let is_hit = matches!(what, HostFault::HostDeath | HostFault::Suspend)
-                    || matches!(what, HostFault::Crash | HostFault::Pause) && rng.chance(0.3);
-                if is_hit && hosts.contains(member.home) {
-                    hosts.insert(host.index());
-                }
+            if let Action::Host(hosts, what) = &mut fault.action {
+                self.add_to_fault(hosts, *what, rng);
             }
         }
         faults.extend(self.outage_during_deploy(rng));
+    }
+
+    /// They share the power of their host. A stall or crash of its agent may spare them.
+    fn add_to_fault(&self, hosts: &mut Hosts, what: HostFault, rng: &mut SimRng) {
+        for (host, member) in self.iter().filter(|(_, member)| member.leaves_at.is_none()) {
+            let is_hit = matches!(what, HostFault::HostDeath | HostFault::Suspend)
+                || matches!(what, HostFault::Crash | HostFault::Pause) && rng.chance(0.3);
+            if is_hit && hosts.contains(member.home) {
+                hosts.insert(host.index());
+            }
+        }
     }
 
     /// May let a host miss a deploy. Among three hosts, another one then has a single source.

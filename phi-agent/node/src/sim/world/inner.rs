@@ -1,9 +1,11 @@
 //! Runs the members that reach only one host, and the networks that they share with it.
 
 use std::collections::BTreeSet;
+use std::net::IpAddr;
 
 use super::World;
 use super::event_queue::{Event, Flight};
+use crate::ident::NodeId;
 use crate::services::Query;
 use crate::sim::history::Observation;
 use crate::sim::network::effect::Effect;
@@ -117,9 +119,14 @@ impl World {
                 self.wake(reader);
             }
             for target in route.into_iter().flat_map(|route| route.targets) {
-                let Some(subject) = self.truth.home(target.id).map(HostId::new) else { continue };
-                self.check(Observation::Target { reader, subject, ip: target.ip });
+                self.show_target(reader, target.id, target.ip);
             }
+        }
+    }
+
+    fn show_target(&mut self, reader: HostId, id: NodeId, ip: IpAddr) {
+        if let Some(subject) = self.truth.home(id).map(HostId::new) {
+            self.check(Observation::Target { reader, subject, ip });
         }
     }
 }
