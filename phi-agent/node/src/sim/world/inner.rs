@@ -85,8 +85,9 @@ impl World {
             return Some(Place { host: machine, address });
         }
         let holders = inner.iter().filter(|(_, member)| member.home == machine);
-        let mut holders = holders.filter(|(_, member)| member.address == address);
-        let (host, _) = holders.find(|(host, _)| self.process(*host).is_some())?;
+        let holders = holders.filter(|(_, member)| member.address == address);
+        // The newest one keeps it after a crash of its agent, because its servers run on.
+        let (host, _) = holders.filter(|(_, member)| member.starts_at <= self.elapsed()).last()?;
         Some(Place { host, address })
     }
 
