@@ -247,6 +247,19 @@ mod tests {
     use crate::diagnosis::size::tests::cluster;
 
     /// Returns the problems of an agent that is cut off, lists `others`, and was refused.
+    #[tokio::test]
+    async fn an_expired_host_is_said_not_to_count_and_can_be_forgotten() {
+        let (mut view, own) = cluster(3).await;
+        let member = &mut view.members[1];
+        (member.state, member.expired) = (Liveness::Down, true);
+        member.name = "db3".parse().unwrap();
+        member.why = WhyView::of(Liveness::Down, None, false);
+        member.addr.set_port(1);
+        let problem = &all(&view, &own, &[])[0];
+        assert!(problem.what.ends_with("no longer counts against the majority"), "{problem:?}");
+        assert!(problem.advice.contains("`phi forget db3`"), "{problem:?}");
+    }
+
     async fn problems_after(refusal: Refusal, others: usize) -> Vec<Problem> {
         let (mut view, mut own) = cluster(others).await;
         "cut-off".clone_into(&mut view.standing);

@@ -139,12 +139,13 @@ pub(super) mod tests {
 
     #[tokio::test]
     async fn expired_hosts_do_not_count_and_get_a_note_at_their_limit() {
+        let expire = |member: &mut MemberView| {
+            (member.state, member.expired) = (Liveness::Down, true);
+        };
         for (count, has_note) in [(EXPIRED_MAX - 1, false), (EXPIRED_MAX, true)] {
             let (mut view, _) = cluster(count).await;
             view.majority.known = 3;
-            for member in &mut view.members[1..] {
-                (member.state, member.expired) = (Liveness::Down, true);
-            }
+            view.members[1..].iter_mut().for_each(expire);
             assert_eq!((absent(&view), expired(&view).is_some()), (None, has_note));
         }
     }

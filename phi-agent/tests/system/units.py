@@ -16,6 +16,8 @@ ENABLED = "[Install]\nWantedBy=multi-user.target\n"
 # It fails before `phi beat` runs, as for a missing mount, once the file exists.
 BREAKS = "ExecStartPre=test ! -e /var/broken\n"
 DAWDLES = f"ExecStartPre=sh -c 'test ! -e /var/broken || sleep {LATE_S}'\n"
+# Each of these settings mounts a new /proc, which has the kernel's boot id and not the container's.
+CONTAINERS_PROC = "[Service]\nProtectProc=default\nProtectKernelTunables=no\nProtectControlGroups=no\n"
 EXPECTED = {
     "healthy": "alive",
     "late": "alive",
@@ -40,7 +42,8 @@ def install(host: SystemdHost) -> None:
         host.write(f"{UNITS}/{name}.service", unit)
     host.write(f"{UNITS}/timer.timer", "[Timer]\nOnActiveSec=1s\nAccuracySec=1s\n")
     host.run(f"systemctl enable --now {' '.join(extras)}; systemctl start timer.timer")
-    host.run("setsid -f sh -c 'echo $$ >/run/terminal; exec phi beat terminal -- sleep 9999' >&- 2>&-")
+    command = "echo $$ >/run/terminal; exec env --default-signal phi beat terminal -- sleep 9999"
+    host.run(f"setsid -f sh -c '{command}' >/dev/null 2>&1")
     for name in EXPECTED:
         host.run(f"phi wait {host.name}/{name} up --timeout {NEWS_S}s")
 
@@ -55,9 +58,11 @@ def units_after_reboot(program: Path) -> Figures:
             return {entry["service"]: (entry["reason"], entry["failed"]) for entry in listed}
 
         host.run(f"echo 'away-on-stop = \"{AWAY_ON_STOP_S}s\"' >>/etc/phi/phi.toml")
-        host.run("systemctl restart phi")
+        host.write(f"{UNITS}/phi.service.d/boot-id.conf", CONTAINERS_PROC)
+        host.run("systemctl daemon-reload; systemctl restart phi")
         install(host)
-        host.run("systemctl disable --now disabled; kill -INT $(cat /run/terminal); touch /var/broken")
+        host.run("kill -INT -- -$(cat /run/terminal)")  # Ctrl-C reaches the whole group.
+        host.run("systemctl disable --now disabled; touch /var/broken")
         host.reboot(off_s=1)
         time.sleep(LATE_S - NEWS_S)
         is_early = not reader.succeeds("phi")

@@ -4,13 +4,14 @@ use std::collections::BTreeMap;
 use std::net::{IpAddr, SocketAddr};
 use std::num::NonZeroU16;
 use std::sync::Arc;
+use std::time::Duration;
 
 use phi_core::{Phi, Timestamp};
 
 use super::exclusion::Exclusion;
 use super::failure;
 use super::job_times::JobTimes;
-use super::reading::{changes_at, services_of};
+use super::reading::{changes_at, is_without_sign_of_life, services_of};
 use super::removed::{Instance, Removed};
 use super::route::{Facts, Reserve};
 use super::selector::Selector;
@@ -19,6 +20,9 @@ use crate::event_log::{EventLog, Logged};
 use crate::ident::{Name, NodeId};
 use crate::proto::{Node, Safeguard, Suspicion, is_uncheckable};
 use crate::wire::service::{Place, Service, ServiceReason, ServiceState};
+
+/// How long new witnesses may need to find a host unreachable, after the old ones have restarted.
+const WITNESSES_RETURN: Duration = Duration::from_secs(30);
 
 /// A service, as the local agent sees it.
 #[derive(Clone, Debug)]
@@ -92,6 +96,8 @@ pub struct ServiceObservation {
     has_outage_failed: bool,
     /// Whether the members can say if it has failed.
     pub(super) has_evidence: bool,
+    /// Until when it stays down, although the witnesses of its host are gone.
+    held_until: Option<Timestamp>,
     /// Since when `failed` is what it is.
     pub(super) failed_since: Timestamp,
     /// When it was last up, if the local agent knows.
@@ -221,6 +227,11 @@ impl Board {
         let written = records.get(id).map_or(&[][..], |record| &record.body.content.services);
         for (new, written) in after.iter_mut().zip(written) {
             let old = find(&before, &new.name);
+            // A list keeps its own evidence.
+            let reason = new.reason;
+            if let Some(old) = old {
+                new.hold_alarm(old, node, now);
+            }
             let skipped_end = old.and_then(|old| new.skipped_end(old, now));
             if let Some(ended) = &skipped_end {
                 events.push(self.emit(ended.clone(), false, now));
@@ -236,7 +247,7 @@ impl Board {
                 id,
                 member: &new.member,
                 written,
-                reason: new.reason,
+                reason,
                 has_outage_failed: new.has_outage_failed,
                 node,
                 records,
@@ -262,8 +273,10 @@ impl Board {
             events.push(self.emit(gone, false, now));
         }
         let settles_at = after.iter().filter_map(|instance| instance.usability.changes_at());
+        let holds_end = after.iter().filter_map(|instance| instance.held_until);
+        let due_at = settles_at.chain(holds_end).chain(changes_at(id, node, now)).min();
         self.due.remove(&id);
-        self.due.extend(settles_at.chain(changes_at(id, node, now)).min().map(|at| (id, at)));
+        self.due.extend(due_at.map(|at| (id, at)));
         if !after.is_empty() {
             self.listing.0.insert(id, after.into());
         }
@@ -368,6 +381,20 @@ impl ServiceObservation {
 
     const fn is_lost_to_witnesses(&self) -> bool {
         matches!(self.reason, ServiceReason::HostUnreachable | ServiceReason::PortClosed)
+    }
+
+    /// Keeps it down with its host for a while, if only the evidence for that has gone. Witnesses
+    /// that restart take their results with them, and that must not end an alarm.
+    fn hold_alarm(&mut self, old: &Self, node: &Node, now: Timestamp) {
+        let has_lost_evidence = old.reason == ServiceReason::HostUnreachable
+            && self.reason == ServiceReason::AgentAbsent
+            && is_without_sign_of_life(self.id, node);
+        let until = old.held_until.unwrap_or(now + WITNESSES_RETURN);
+        if has_lost_evidence && now < until {
+            self.state = old.state;
+            self.reason = old.reason;
+            self.held_until = Some(until);
+        }
     }
 
     /// Returns its planned end, if that is news and already hidden by a doubt about its agent. In a
@@ -490,6 +517,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
         other_ip: it.place.ip(),
         has_outage_failed: false,
         has_evidence: it.failed.is_some(),
+        held_until: None,
         failed_since: since,
         last_up: None,
         changes: (start, it.changes),

@@ -19,6 +19,7 @@ pub const EVERY: RangeInclusive<Duration> = Duration::from_millis(10)..=TIME_MAX
 
 /// One report about a service.
 #[derive(Clone, Debug)]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub struct Beat {
     pub name: Name,
     pub uid: u32,

@@ -23,7 +23,7 @@
 //!
 //! Half of their runs begin with short blackouts of single hosts, from which the observers learn.
 //! That prelude adds to the duration. Runs of less than a minute, and those of `deploys`,
-//! `ordinary-days`, `long-life` and `jobs`, have none.
+//! `ordinary-days`, `long-life`, `jobs` and `alarms`, have none.
 //!
 //! - The default: a fault begins every 3 to 15 s, and hits up to a third of the members. The last
 //!   minute has no faults. Key changes, `forget`, `swap-addresses`, `copy-identity`, `lie`,
@@ -76,6 +76,13 @@
 //! Meanwhile, its agent reloads with the same or other times, restarts, crashes up to 50 times in a
 //! row, and loses power. That agent must decide each state within 0.3 s, and all members must list
 //! it within 15 s. Its disk and its clock are sound.
+//!
+//! `alarms` checks that an alarm ends only when its subject recovers, or when an operator acts. Each
+//! of 3 to 6 hosts has a server and a job. A server crashes, a job fails, a unit does not start
+//! after a reboot, or a host dies. Then all agents restart or lose their power, some with an old
+//! disk, a new member takes the address of the dead host, or that host expires. Each second, every
+//! agent that has run for 30 s must show exactly the true alarms, nothing that the operator has
+//! removed, and no *failed* that rests on a disk.
 //!
 //! # Checkers
 //!
@@ -261,6 +268,8 @@ fn run_world(scenario: &Scenario, seed: u64, with_story: bool) -> (Outcome, Vec<
         world::long_life::run(scenario, seed, with_story)
     } else if scenario.is_jobs() {
         world::jobs::run(scenario, seed, with_story)
+    } else if scenario.is_alarms() {
+        world::alarms::run(scenario, seed, with_story)
     } else if scenario.is_routing() {
         world::routing::run(scenario, seed, with_story)
     } else {

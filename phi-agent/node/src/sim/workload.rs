@@ -180,6 +180,18 @@ impl Program {
         self.report(has_agent, now);
     }
 
+    /// The same for a unit whose host shuts down.
+    pub(super) fn stop_in_shutdown(&mut self, has_agent: bool, now: Timestamp) {
+        self.stop(has_agent, now);
+        if let Some((last_report, _)) = &mut self.unread {
+            last_report.is_in_shutdown = true;
+        }
+    }
+
+    pub(super) fn crash(&mut self, now: Timestamp) {
+        self.enter(Life::Dead, now);
+    }
+
     /// Starts the program and its reporter, as far as they do not run.
     pub(super) fn start(&mut self, rng: &mut SimRng, now: Timestamp) {
         let must_load = self.grace.is_some() && self.life != Life::Works;

@@ -252,7 +252,7 @@ impl ServiceReason {
             Self::Maintenance => "it is in maintenance",
             Self::Detached => "its program has ended, and has left processes behind",
             Self::Unreported => "its `phi beat` is silent, but its port may still answer",
-            Self::Overdue => "it has not been up within its interval and grace period",
+            Self::Overdue => "it has not come up in time",
             Self::PortClosed => "its agent is absent, and its port has closed",
             Self::DeadlineLost => "its agent's disk has lost when its next heartbeat is due",
             Self::Outdated => "its agent has not confirmed its state yet",

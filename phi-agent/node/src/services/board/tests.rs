@@ -46,7 +46,7 @@ fn shutdown(last: ServiceReason, is_busy: bool) -> Vec<(ServiceReason, Suspicion
     if !is_busy {
         events.extend(board.update(id(1), net.node(2), net.now));
     }
-    net.restart(1, std::time::Duration::from_secs(60));
+    net.restart(1, Duration::from_secs(60));
     for _ in 0..10 {
         net.run_ms(100);
         events.extend(board.update(id(1), net.node(2), net.now));

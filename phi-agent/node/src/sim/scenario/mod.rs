@@ -135,6 +135,8 @@ pub(super) enum Draw {
     Routing,
     /// Declared jobs fail, hang or never run, while their agent reloads and crashes.
     Jobs,
+    /// Hosts, servers and jobs stay broken through restarts of all agents, power cuts and expiry.
+    Alarms,
 }
 
 /// The limits that checkers apply.
@@ -466,6 +468,10 @@ impl Scenario {
         matches!(self.faults, Faults::Random(Draw::Jobs))
     }
 
+    pub(super) const fn is_alarms(&self) -> bool {
+        matches!(self.faults, Faults::Random(Draw::Alarms))
+    }
+
     /// Returns when the first planned fault begins and ends (s).
     pub(super) fn first_fault_s(&self) -> Range<f64> {
         let first = match &self.faults {
@@ -499,9 +505,9 @@ impl Scenario {
             }
             Faults::Random(Draw::Graphs) => graphs::draw(nodes, &mut rng),
             Faults::Random(Draw::Services) => outages::draw(nodes, duration, &mut rng),
-            Faults::Random(Draw::OrdinaryDays | Draw::LongLife | Draw::Routing | Draw::Jobs) => {
-                Vec::new()
-            }
+            Faults::Random(
+                Draw::OrdinaryDays | Draw::LongLife | Draw::Routing | Draw::Jobs | Draw::Alarms,
+            ) => Vec::new(),
             Faults::Planned(planned) => {
                 let mut resolve = |targets: &Targets| targets.resolve(self.nodes, &mut rng);
                 planned.iter().map(|fault| fault.map(&mut resolve)).collect()

@@ -25,6 +25,7 @@ macro_rules! shipped {
 }
 
 shipped!(
+    "alarms",
     "back-from-the-dead",
     "begin-sealing",
     "busy-start",

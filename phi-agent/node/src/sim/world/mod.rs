@@ -1,5 +1,6 @@
 //! The world: hosts, the network and the faults. It handles one event after the other.
 
+pub(super) mod alarms;
 mod deploys;
 mod embedded;
 mod event_queue;

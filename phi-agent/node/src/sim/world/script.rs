@@ -1,8 +1,8 @@
 //! Worlds that a script drives step by step, in place of a list of faults.
 //!
-//! [`ordinary`](super::ordinary), [`long_life`](super::long_life), [`routing`](super::routing) and
-//! [`jobs`](super::jobs) each draw their own history, and check their own promise. They share this
-//! loop and these steps.
+//! [`ordinary`](super::ordinary), [`long_life`](super::long_life), [`routing`](super::routing),
+//! [`jobs`](super::jobs) and [`alarms`](super::alarms) each draw their own history, and check their
+//! own promise. They share this loop and these steps.
 
 use std::time::Duration;
 

@@ -121,8 +121,8 @@ fn an_operator_a_namesake_and_a_shorter_time_each_end_the_listing() {
         net.launch(heir);
     };
     let shorten = |net: &mut Net| net.launch(shortened(3, 2));
-    let ends: [(fn(&mut Net), usize); 3] = [(forget, 3), (namesake, 4), (shorten, 3)];
-    for (end, known) in ends {
+    let ends: [fn(&mut Net); 3] = [forget, namesake, shorten];
+    for (end, known) in ends.into_iter().zip([3, 4, 3]) {
         let mut net = Net::launched(4);
         net.let_expire(4);
         end(&mut net);

@@ -98,12 +98,8 @@ fn a_server_that_has_served_stays_a_fallback_under_a_new_check_of_the_same_port(
         host.declare(&mistyped).is_fallback(fails_before).answers(&failure).is_fallback(true);
         host.wait(60).is(CheckFailed, false);
         host.start_in_boot(1, 1).declare(&mistyped).wait(2).is_fallback(true);
-        host.port(false)
-            .wait(2)
-            .port(true)
-            .declare(&[declared(2, None)])
-            .wait(4)
-            .is_fallback(false);
+        host.port(false).answers(&CheckResult::Failed("refused".into()));
+        host.port(true).declare(&[declared(2, None)]).answers(&failure).is_fallback(false);
     }
 }
 
