@@ -158,6 +158,23 @@ fn a_silence_at_the_end_of_a_trace_is_reported() {
     assert_eq!(continued["longest_silence_s"], 1.0);
 }
 
+#[test]
+fn a_report_begins_with_the_doubt_that_its_advice_mentions() {
+    let folder = tempfile::tempdir().expect("a folder for the test");
+    let beats: Vec<_> = (0..70_u64).map(|seq| format!("{seq} {seq}000000000\n")).collect();
+    for (end, has_doubt) in [("# silence_at_end_ns: 7000000000\n", true), ("", false)] {
+        let text = format!("# name: n0\n# period_ns: 1000000000\n{}{end}", beats.concat());
+        fs::write(folder.path().join("n0.txt"), text).expect("writable");
+        let words = ["report", "--trace", "n0.txt", "--detector", "constant", "--out", "n0.html"];
+        let output = phi_bench(folder.path(), &words).expect("runs");
+        let said = String::from_utf8_lossy(&output.stdout);
+        let page = fs::read_to_string(folder.path().join("n0.html")).expect("a page");
+        assert_eq!(said.starts_with("n0 ends in a silence of 7.0 s"), has_doubt, "{said}");
+        assert_eq!(page.contains("<body>\n<pre>n0 ends in a silence of 7.0 s"), has_doubt);
+        assert_eq!(page.contains("Settle this doubt"), has_doubt);
+    }
+}
+
 /// Goal: the error for an unknown detector lists the known ones.
 #[test]
 fn unknown_names_are_answered_with_a_list() {

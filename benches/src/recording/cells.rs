@@ -2,7 +2,7 @@
 
 use std::net::{IpAddr, SocketAddr};
 
-use super::clock::Stamp;
+use super::clock::{Stamp, is_calendar_date};
 use super::decimal::{Unit, is_digits};
 use super::names::is_in;
 
@@ -44,6 +44,17 @@ pub(super) fn is_time(text: &str) -> bool {
 pub(super) fn is_date(text: &str) -> bool {
     let mut parts = text.split(['-', '/', '.']);
     parts.clone().count() == 3 && parts.all(is_digits)
+}
+
+/// Returns whether more digits follow a date, as in `14-03-2026-09-48-16` or `20260314T094816`.
+pub(super) fn starts_with_date(text: &str) -> bool {
+    let parts = text.split(['-', '/', '.', '_', ' ', 'T']);
+    let parts: Vec<&str> = parts.filter(|part| !part.is_empty()).collect();
+    let has_date_of = |count: usize| {
+        let date = parts.get(..count).filter(|_| parts.len() > count);
+        date.is_some_and(|date| is_calendar_date(&date.join(" ")))
+    };
+    !is_address(text) && (has_date_of(1) || has_date_of(3))
 }
 
 /// Returns whether `row` is the second line of a header, with units such as `[ms]`.

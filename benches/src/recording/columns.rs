@@ -6,7 +6,9 @@ use std::ops::Range;
 use anyhow::{Context as _, Result, anyhow, ensure};
 
 use super::capture::{Capture, Echo};
-use super::cells::{is_date, is_missing, is_no_delay, number, values, without_key};
+use super::cells::{
+    is_date, is_missing, is_no_delay, number, starts_with_date, values, without_key,
+};
 use super::clock::{Clock, Stamp, not_a_time};
 use super::coarse;
 use super::decimal::{self, Mark, Unit, number_ns};
@@ -180,7 +182,7 @@ impl Columns {
                 } else {
                     let text = without_key(text).trim_start_matches('<');
                     let time = number_ns(&plain(text, self.mark), column.unit.unwrap_or(Unit::S));
-                    time.map(Some).map_err(|error| column.with_choices(error))
+                    time.map(Some).map_err(|error| column.explain(error, text))
                 }
             };
         let sent = time(&self.sent, |_| false)?;
@@ -204,8 +206,13 @@ impl Columns {
     }
 
     /// Decides whether the times next to the delays say when `beats` were sent, and corrects the
-    /// beats. Returns a doubt if the file or the flags do not allow that.
-    pub(super) fn settle_times(&mut self, beats: &mut [Beat]) -> Option<String> {
+    /// beats. Returns a doubt if the file or the flags do not allow that. `ignore` returns the
+    /// flags that ignore columns, if any do so without hiding a loss.
+    pub(super) fn settle_times(
+        &mut self,
+        beats: &mut [Beat],
+        ignore: impl Fn(&[usize]) -> Option<String>,
+    ) -> Option<String> {
         let (Some(time), Some(delay), None) = (&self.arrival, &self.delay, &self.sent) else {
             return None;
         };
@@ -232,14 +239,17 @@ impl Columns {
             (None, false) => " --delay-unit s (or ms)",
         };
         (times == Times::Sent).then(|| {
+            let if_arrival = match ignore(&[delay.index]) {
+                Some(flags) => format!("use {flags}, without --delay"),
+                None => "this reading is right".to_owned(),
+            };
             format!(
                 "the delays in column `{}` are not used, but `{}` looks like the time of sending.\n\
                  If it is, use --sent {}{unit}, without --arrival\n\
-                 If it is the time of arrival, use --ignore {}, without --delay",
+                 If it is the time of arrival, {if_arrival}",
                 delay.name,
                 time.name,
-                quoted(&time.name),
-                quoted(&delay.name)
+                quoted(&time.name)
             )
         })
     }
@@ -336,8 +346,16 @@ impl Columns {
 }
 
 impl Column {
-    /// Extends the `error` about a cell. In a column of round trips, a word can be a lost probe.
-    fn with_choices(&self, error: anyhow::Error) -> anyhow::Error {
+    /// Extends the `error` about a `cell`. In a column of round trips, a word can be a lost probe.
+    fn explain(&self, error: anyhow::Error, cell: &str) -> anyhow::Error {
+        // No flag helps with a date.
+        if starts_with_date(cell) {
+            return anyhow!(
+                "`{cell}` in column `{}` is a date in an unknown form. Write the time of day with \
+                 colons, like 2024-12-12 09:06:37",
+                self.name
+            );
+        }
         match self.unconfirmed {
             Some(flag) => anyhow!(
                 "{error:#}. Column `{}` was taken for a clock.\n{}",

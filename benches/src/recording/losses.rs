@@ -1,11 +1,11 @@
 //! Finds the rows of a table that a status column marks as lost.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use anyhow::Result;
 
 use super::cells::{NO, YES, is_failure, is_success, number, values};
-use super::names::{index_of, is_in, is_named};
+use super::names::{index_of, is_in, is_named, label, quoted};
 use super::options::Options;
 
 /// The names of columns in which no or 0 is a loss, and in which yes or 1 is.
@@ -22,6 +22,9 @@ const MESSAGE: &str = "message msg event outcome response";
 /// Words of failure that can also name a test, a direction or a log level.
 const LABELS: &str = "timeout down error failure";
 
+/// The most values of one column that a hint repeats with `--lost`.
+const MARKS_MAX: usize = 3;
+
 /// How each column marks a loss.
 pub(super) struct Losses {
     /// By the index of the column. Later columns can have words of failure.
@@ -32,6 +35,9 @@ pub(super) struct Losses {
     pub(super) results: Vec<usize>,
     /// The columns that have marked a loss.
     pub(super) used: BTreeSet<usize>,
+    /// The values that have marked a loss without `--lost`, by column. One more than [`MARKS_MAX`]
+    /// is kept, to show that there are too many.
+    marks: BTreeMap<usize, BTreeSet<String>>,
 }
 
 #[derive(Clone, Copy)]
@@ -88,6 +94,7 @@ impl Losses {
             rules: (0..width).map(rule).collect(),
             stated: stated.collect::<Result<_>>()?,
             used: BTreeSet::new(),
+            marks: BTreeMap::new(),
         })
     }
 
@@ -121,6 +128,33 @@ impl Losses {
         };
         let found = stated.or_else(|| Some(fields.iter().enumerate().find(marks)?.0));
         self.used.extend(found);
+        if let Some(index) = found.filter(|_| stated.is_none()) {
+            self.record_mark(index, fields);
+        }
         found.is_some()
+    }
+
+    /// Records that the cell at `index` has marked its row as lost.
+    pub(super) fn record_mark(&mut self, index: usize, fields: &[&str]) {
+        let marks = self.marks.entry(index).or_default();
+        if marks.len() <= MARKS_MAX {
+            marks.insert(fields.get(index).copied().unwrap_or_default().to_owned());
+        }
+    }
+
+    /// Returns the flags that ignore `columns`, but keep the losses that they mark. Returns `None`
+    /// if they mark them in too many ways.
+    pub(super) fn flags_to_ignore(&self, columns: &[usize], names: &[String]) -> Option<String> {
+        let labels: Vec<_> = columns.iter().map(|index| label(names, *index)).collect();
+        let mut flags = vec![format!("--ignore {}", quoted(&labels.join(",")))];
+        for (index, label) in columns.iter().zip(&labels) {
+            let Some(marks) = self.marks.get(index) else { continue };
+            if marks.len() > MARKS_MAX {
+                return None;
+            }
+            let lost = |mark| format!("--lost {}", quoted(&format!("{label}={mark}")));
+            flags.extend(marks.iter().map(lost));
+        }
+        Some(flags.join(" "))
     }
 }

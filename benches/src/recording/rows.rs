@@ -5,7 +5,7 @@
 
 use anyhow::{Result, bail, ensure};
 
-use super::cells::values;
+use super::cells::{is_no_delay, values};
 use super::columns::Columns;
 use super::delays::interval_s;
 use super::fractions::AfterComma;
@@ -61,6 +61,13 @@ impl<'a> Rows<'a> {
             return Ok(None);
         }
         self.count += 1;
+        if let Some(index) = self.columns.delay().filter(|_| beat.is_lost) {
+            let delay = fields.get(index).copied().unwrap_or_default();
+            // With a real delay, the row is lost for another reason.
+            if is_no_delay(delay) || delay.starts_with(['-', '−']) {
+                self.losses.record_mark(index, fields);
+            }
+        }
         beat.is_lost = beat.is_lost || self.losses.marks(fields);
         if !beat.is_lost {
             let number = if self.columns.is_numbered() { beat.number } else { self.count };
@@ -97,8 +104,9 @@ impl<'a> Rows<'a> {
         log.doubts.extend(self.columns.placeholder(beats).filter(|_| !is_stated));
         let period_s = options.period.map(|period| period.get() as f64 / 1e9);
         let interval_s = period_s.or_else(|| interval_s(beats)).unwrap_or(1.0);
-        log.doubts.extend(self.columns.settle_times(beats));
-        log.doubts.extend(self.unused.doubts(self.names, interval_s));
+        let ignore = |columns: &[usize]| self.losses.flags_to_ignore(columns, self.names);
+        log.doubts.extend(self.columns.settle_times(beats, ignore));
+        log.doubts.extend(self.unused.doubts(self.names, interval_s, ignore));
         // If a column has marked losses, its other word stands for an answer.
         let is_open =
             |index: &&usize| self.losses.used.is_empty() && !self.losses.is_stated(**index);

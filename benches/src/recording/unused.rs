@@ -55,20 +55,33 @@ impl Unused {
     }
 
     /// Returns the doubts, each with the flags that settle it. Heartbeats are `interval_s` apart.
-    pub(super) fn doubts(&self, names: &[String], interval_s: f64) -> Vec<String> {
+    /// `ignore` returns the flags that ignore columns, if any do so without hiding a loss.
+    pub(super) fn doubts(
+        &self,
+        names: &[String],
+        interval_s: f64,
+        ignore: impl Fn(&[usize]) -> Option<String>,
+    ) -> Vec<String> {
+        let if_harmless = |columns: &[usize]| match ignore(columns) {
+            Some(flags) => format!("add {flags}"),
+            None => "this reading is right".to_owned(),
+        };
         let columns = self.profiles.iter().enumerate();
         let mut open =
             columns.filter(|(index, it)| !self.is_harmless(it, names, *index, interval_s));
         let first = open.by_ref().take(DOUBTS_MAX);
         let mut doubts: Vec<_> = first
-            .map(|(index, profile)| self.doubt(profile, index, &label(names, index)))
+            .map(|(index, profile)| {
+                let doubt = self.doubt(profile, index, &label(names, index));
+                format!("{doubt}\nIf it does not matter, {}", if_harmless(&[index]))
+            })
             .collect();
-        let more: Vec<_> = open.map(|(index, _)| label(names, index)).take(30).collect();
+        let more: Vec<_> = open.map(|(index, _)| index).take(30).collect();
         if !more.is_empty() {
             doubts.push(format!(
                 "more columns are not used, but differ between rows.\n\
-                 If they do not matter, add --ignore {}",
-                quoted(&more.join(","))
+                 If they do not matter, {}",
+                if_harmless(&more)
             ));
         }
         doubts
@@ -174,7 +187,6 @@ impl Unused {
         if self.fractions.contains(&AfterComma::Unclear(index)) {
             lines.insert(1, "If it has the fractions of the seconds, add --decimal comma".into());
         }
-        lines.push(format!("If it does not matter, add --ignore {column}"));
         lines.join("\n")
     }
 }

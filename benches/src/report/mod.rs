@@ -236,9 +236,14 @@ fn measured(args: &Args) -> Result<(Findings, Words)> {
     // One threshold for several networks would be too high for each of them.
     let has_several_networks = is_own && known.networks.len() > 1;
     let advice = (is_own && !has_several_networks).then(|| whatif::advice(&inputs, None, outage));
-    let advice = advice.and_then(Result::ok).map(|advice| whatif::Summary::of(&advice));
+    let advice = advice.and_then(Result::ok);
+    let doubts_of =
+        |inputs: &[Input]| inputs.iter().flat_map(|input| input.doubts.clone()).collect();
+    // The advice has the doubts of its recordings, and adds its own.
+    let own_doubts = advice.as_ref().map_or_else(|| doubts_of(&inputs), |it| it.doubts.clone());
+    let doubts = [own_doubts, doubts_of(&others)].concat();
+    let advice = advice.as_ref().map(whatif::Summary::of);
     let all = || inputs.iter().chain(&others);
-    let doubts = all().flat_map(|input| input.doubts.clone()).collect();
     let warnings = all().flat_map(|input| input.warnings.clone()).collect();
     let words = Words { doubts, warnings, advice, has_several_networks, ..Words::default() };
     Ok((Findings { is_own, ..findings }, words))

@@ -189,3 +189,68 @@ fn an_error_names_only_flags_that_can_be_its_cause() {
         assert!(!is_read && said.contains(wanted) && !said.contains(wrong), "{input}{said}");
     }
 }
+
+/// Returns a minute of probes, by their times of sending. Some are slow, and six have `marks`.
+fn times_and_delays(marks: &[&str]) -> String {
+    let mut marks = marks.iter().cycle();
+    let mut table = "time,delay\n".to_owned();
+    for second in 0..60 {
+        let delay = match second {
+            20..26 => marks.next().expect("a mark"),
+            _ if second % 7 == 3 => "0.9",
+            _ => "0.02",
+        };
+        writeln!(table, "{},{delay}", 1_700_000_000 + second).expect("memory");
+    }
+    table
+}
+
+#[test]
+fn no_hint_to_ignore_the_delays_drops_their_losses() {
+    for marks in [&["inf"][..], &[""], &["-1"], &["inf", "timeout", "-1"]] {
+        let table = times_and_delays(marks);
+        let hint = hint(&table, "", "time of arrival, use ");
+        let flags = hint.strip_suffix(", without --delay").expect(&hint);
+        assert_eq!(read(&table, flags), json!([54, 7_000, 0]), "{flags}");
+    }
+    let without_losses = times_and_delays(&["0.02"]);
+    assert_eq!(hint(without_losses, "", "of arrival, use "), "--ignore delay, without --delay");
+    let said = run_on(times_and_delays(&["-1", "-2", "-3", "-4"]), "traces show in").1;
+    assert!(said.contains("this reading is right") && !said.contains("--ignore"), "{said}");
+}
+
+#[test]
+fn no_hint_to_ignore_a_status_drops_its_losses() {
+    let mut table = "time,status\n".to_owned();
+    for second in 0..60 {
+        let status = match second {
+            20..26 => "timeout",
+            40 => "cached",
+            _ => "ok",
+        };
+        writeln!(table, "{},{status}", 1_700_000_000 + second).expect("memory");
+    }
+    let flags = hint(&table, "", "If it does not matter, add ");
+    assert_eq!(read(&table, &flags), json!([54, 7_000, 0]), "{flags}");
+}
+
+#[test]
+fn a_date_in_an_unknown_form_is_named_as_the_cause() {
+    let table = |form: &str| -> String {
+        let time = |second: i64| Timestamp::from_second(1_676_454_496 + second).expect("in range");
+        let rows = (0..60).map(|second| format!("{},0.02\n", time(second).strftime(form)));
+        std::iter::once("time,delay\n".to_owned()).chain(rows).collect()
+    };
+    for form in ["%d-%m-%Y-%H-%M-%S", "%Y_%m_%d_%H_%M_%S", "%Y%m%dT%H%M%S", "%F %H.%M.%S"] {
+        for flags in ["", "--arrival time"] {
+            let (is_read, said, _) = run_on(table(form), &format!("traces show in {flags}"));
+            assert!(!is_read && said.contains("is a date in an unknown form"), "{said}");
+            assert!(!said.contains("add --"), "{said}");
+        }
+    }
+    assert_eq!(read(table("%d-%m-%Y %T"), ""), json!([60, 1_000, 0]));
+    for no_date in ["slow", "10.1.20.4", "1.5x"] {
+        let said = run_on(format!("time\n0.5\n0.7\n{no_date}\n0.9\n"), "traces show in").1;
+        assert!(said.contains("is not a decimal number"), "{said}");
+    }
+}
