@@ -43,6 +43,13 @@ pub(crate) fn quoted(text: &str) -> String {
     quoted + "\""
 }
 
+/// Returns `text` on one line, with its control characters escaped as in [`quoted`].
+pub(crate) fn without_controls(text: &str) -> String {
+    let escape =
+        |c: char| if c.is_control() { c.escape_default().collect() } else { c.to_string() };
+    text.chars().map(escape).collect()
+}
+
 fn is_hidden(c: char) -> bool {
     !c.is_ascii() && (!is_printable(c) || is_blank(c))
 }

@@ -11,6 +11,7 @@ use toml::de::DeTable;
 
 use super::services::{self, slips};
 use super::{Layer, Services, file_bytes, keys, services_dir, suggest};
+use crate::api::visible::without_controls;
 
 /// The maximum length of a config file (bytes).
 const FILE_BYTES_MAX: u64 = 1 << 20;
@@ -38,7 +39,8 @@ pub enum ReadError {
         path: PathBuf,
     },
     /// The file is not TOML, or it has an unknown key or an illegal value.
-    #[error("{}:{line}:{column}: {message}", path.display())]
+    // The message can quote any key or value of the file.
+    #[error("{}:{line}:{column}: {}", path.display(), without_controls(message))]
     Illegal {
         /// The file.
         path: PathBuf,
@@ -370,6 +372,16 @@ mod tests {
         assert_eq!(read(file.path()).expect("legal").0, parse("interval = '2s'").expect("legal"));
         assert!(error_of(b"\nlabels.a = 'Z\xfcrich'").starts_with(":2:1: this value is not UTF-8"));
         assert!(error_of(b"\xff\xfea\0").contains("UTF-16"));
+    }
+
+    #[test]
+    fn no_key_or_value_of_a_file_controls_the_terminal() {
+        for text in [r#""a\u001b[2J\n" = 1"#, r#"profile = "a\u001b[2J\n""#] {
+            let error = error_of(text);
+            assert!(error.contains(r"a\u{1b}[2J\n"), "{error:?}");
+            assert!(!error.contains(char::is_control), "{error:?}");
+        }
+        assert!(error_of("'größe' = 1").contains("unknown setting `größe`"));
     }
 
     #[test]

@@ -8,7 +8,7 @@ use clap::{Args, Command, FromArgMatches};
 use thiserror::Error;
 
 use super::{Key, Layer, keys};
-use crate::api::visible::quoted;
+use crate::api::visible::{quoted, without_controls};
 
 /// Variables of this program that are not settings.
 const OTHERS: [&str; 1] = ["PHI_CONFIG"];
@@ -25,7 +25,7 @@ pub struct EnvError {
     pub reason: String,
 }
 
-/// Returns the names that start with `PHI_` but mean nothing to this program.
+/// Returns the names that start with `PHI_` but mean nothing to this program, ready for printing.
 pub fn unknown_variables(names: impl Iterator<Item = String>) -> Vec<String> {
     let known: BTreeSet<String> = keys().into_iter().map(|key| key.variable).collect();
     let ours: Vec<String> = names.filter(|name| name.starts_with("PHI_")).collect();
@@ -36,7 +36,8 @@ pub fn unknown_variables(names: impl Iterator<Item = String>) -> Vec<String> {
         rests.any(|rest| rest.starts_with("PORT") || rest.starts_with("SERVICE_"))
     };
     let is_known = |name: &str| known.contains(name) || OTHERS.contains(&name);
-    ours.iter().filter(|name| !is_known(name) && !is_of_service(name)).cloned().collect()
+    let unknown = ours.iter().filter(|name| !is_known(name) && !is_of_service(name));
+    unknown.map(|name| without_controls(name)).collect()
 }
 
 /// Returns the settings of all variables. An empty variable counts as not set.
@@ -75,6 +76,12 @@ fn reason(error: &clap::Error) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_unknown_variable_cannot_control_the_terminal() {
+        let names = ["PHI_\u{1b}[2J".to_owned()];
+        assert_eq!(unknown_variables(names.into_iter()), [r"PHI_\u{1b}[2J"]);
+    }
 
     fn layer(name: &str, value: &str) -> Result<Layer, EnvError> {
         read(|asked| (asked == name).then(|| value.to_owned()))
