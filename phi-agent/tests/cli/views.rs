@@ -127,6 +127,28 @@ fn a_maintenance_shows_its_end_on_all_hosts_and_an_announced_reboot_is_not_count
 }
 
 #[test]
+fn status_finds_a_member_by_its_address_and_points_to_a_service() {
+    let one = impatient(fresh(), "one", &[]);
+    register(&one, "redis");
+    assert_eq!(says(&one, "status 127.0.0.1", "one  up").0, 0);
+    wait_for("a typo is an error", || ask(&one, "status typo").0 == 1);
+    assert_eq!(says(&one, "status redis", "try `phi status /redis`").0, 1);
+    assert_eq!(says(&one, "status /redis", "one/redis").0, 0);
+    for unknown in ["typo", "192.0.2.1", "127.0.0.1:1"] {
+        assert_eq!(says(&one, &format!("status {unknown}"), "no member has the name").0, 1);
+    }
+
+    let seed = one.addr();
+    let two = impatient(fresh(), "two", &["--seed", &seed]);
+    says(&one, &format!("status {}", two.addr()), "two  up");
+    assert_eq!(says(&one, "status 127.0.0.1", "choose one: one, two").0, 1);
+    // A member's name takes precedence over both.
+    let _named = ["redis", "127.0.0.1"].map(|name| impatient(fresh(), name, &["--seed", &seed]));
+    says(&one, "status redis", "redis  up");
+    says(&one, "status 127.0.0.1", "127.0.0.1  up");
+}
+
+#[test]
 fn a_replaced_host_is_told_from_its_successor() {
     let one = impatient(fresh(), "one", &[]);
     let seed = one.addr();

@@ -1,5 +1,7 @@
 //! `phi status NAME`: everything about one member, for the person who must act.
 
+use std::net::{IpAddr, SocketAddr};
+
 use serde::Serialize;
 
 use super::until_they_fit;
@@ -71,17 +73,44 @@ pub(super) async fn status(
 async fn ask(client: &ApiClient, name: &str) -> Result<(MembersView, MemberView, PastView), Exit> {
     let all = client.members().await?;
     let member = match client.member_with_observers(name).await {
-        Ok(member) => member,
-        Err(error) => return Err(with_last_event(error, name, client).await),
+        // A name comes first, because it can look like an address.
+        Err(error @ AskError::Refused { status: 404, .. }) => match at_address(&all, name)? {
+            Some(member) => client.member_with_observers(&member.id).await?,
+            None => return Err(not_found(&error, name, client).await),
+        },
+        answer => answer?,
     };
     Ok((all, member, client.history(None).await?))
 }
 
-/// Returns the error for a member that is not in the list, with the last thing that happened to it.
-async fn with_last_event(error: AskError, name: &str, client: &ApiClient) -> Exit {
-    if !matches!(error, AskError::Refused { status: 404, .. }) {
-        return error.into();
+/// Returns the member at the address in `text`, whose port is optional. Fails if several are there.
+fn at_address<'a>(all: &'a MembersView, text: &str) -> Result<Option<&'a MemberView>, Exit> {
+    let (ip, with_port) = (text.parse::<IpAddr>().ok(), text.parse::<SocketAddr>().ok());
+    let is_there = |addr: SocketAddr| Some(addr.ip()) == ip || Some(addr) == with_port;
+    let found: Vec<_> = all.members.iter().filter(|member| is_there(member.addr)).collect();
+    if found.len() <= 1 {
+        return Ok(found.first().copied());
     }
+    let names = found.iter().map(|member| argument(member));
+    let names = words::few(&names.collect::<Vec<_>>());
+    Err(Exit::Failed(format!("several members have the address {text}; choose one: {names}")))
+}
+
+/// Returns what names `member` in a command.
+fn argument(member: &MemberView) -> &str {
+    words::argument(member).unwrap_or_else(|| short_id(&member.id))
+}
+
+/// Returns the error for a member that is not in the list. It names a service of that name, and the
+/// last thing that happened to such a member.
+async fn not_found(error: &AskError, name: &str, client: &ApiClient) -> Exit {
+    let services = client.services(false).await.ok();
+    let mut instances = services.iter().flat_map(|view| &view.services);
+    let error = if instances.any(|instance| instance.service.as_str() == name) {
+        format!("{name} is a service, not a member; try `phi status /{name}`")
+    } else {
+        error.to_string()
+    };
     // A host that is cut off may have missed it.
     if let Some(warning) = client.members().await.ok().as_ref().and_then(warning) {
         return Exit::CannotTell(format!("{error}\n{warning}, so it cannot know all members"));
@@ -91,12 +120,12 @@ async fn with_last_event(error: AskError, name: &str, client: &ApiClient) -> Exi
         let time = time(&last.time, 0.0);
         return Exit::Failed(format!("{error}\nIts last event: {time}  {}", words::event(last)));
     }
-    if client.services(false).await.is_ok_and(|view| !view.current) {
+    if services.is_some_and(|view| !view.current) {
         let doubt = "This host sees no majority, or is still catching up, so it cannot know all \
                      members";
         return Exit::CannotTell(format!("{error}\n{doubt}"));
     }
-    error.into()
+    Exit::Failed(error)
 }
 
 /// Returns the page.
@@ -165,7 +194,7 @@ fn then(member: &MemberView, events: &[EventView], all: &MembersView) -> Vec<Str
     }
     // The order of events at the same moment stays.
     lines.sort_by(|a, b| a.0.cmp(&b.0));
-    let name = words::argument(member).unwrap_or_else(|| short_id(&member.id));
+    let name = argument(member);
     let more = (skipped > 0).then(|| format!("{skipped} earlier events: phi events {name}"));
     more.into_iter().chain(lines.into_iter().map(|(_, line)| line)).collect()
 }

@@ -25,7 +25,7 @@ const AGAIN_MAX: usize = 5;
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
 pub(super) struct StatusArgs {
-    /// Name or id of a member, or HOST/SERVICE [default: the whole cluster]
+    /// Name, id or address of a member, or HOST/SERVICE [default: the whole cluster]
     #[arg(value_parser = super::nonempty())]
     name: Option<String>,
 
