@@ -134,7 +134,7 @@ impl Kind {
             Self::NoMajority => "NO MAJORITY",
             Self::Down => "DOWN",
             Self::Suspect => "SUSPECT",
-            Self::Missing => "NOT BACK",
+            Self::Missing => "MISSING",
             Self::ServiceDown => "SERVICE DOWN",
             Self::ServiceUnwatched => "SERVICE NOT WATCHED",
             Self::Link => "LINK",

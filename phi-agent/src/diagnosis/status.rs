@@ -1,7 +1,7 @@
 //! Whether all is well: `phi status --json` and `GET /v1/status`.
 
 use phi_node::ident::Name;
-use phi_node::internal::driver::PORT_DEFAULT;
+use phi_node::internal::driver::{PORT_DEFAULT, Stale};
 use phi_node::internal::proto::Liveness;
 use serde::Serialize;
 
@@ -30,7 +30,7 @@ pub(crate) struct Status {
     counts: String,
     /// Whether the view of this host is current, and it has had time to hear of problems.
     #[serde(skip)]
-    is_informed: bool,
+    pub(crate) is_informed: bool,
     /// How to connect other hosts, if this agent has none to look for.
     #[serde(skip)]
     pub(crate) setup: Option<String>,
@@ -51,7 +51,7 @@ impl Status {
             problems,
             notes: notes(members, own),
             counts: counts(members, own),
-            is_informed: is_current(members, own) && !is_new(own),
+            is_informed: is_current(members, own) && !is_new(own) && !has_just_stalled(members),
             // The steps would hide the note about the restart, which is the next of them.
             setup: (is_alone && !needs_restart).then(|| alone(own)),
         }
@@ -104,6 +104,11 @@ fn is_current(members: &MembersView, own: &SelfView) -> bool {
     own.is_connected() || members.is_alone()
 }
 
+/// Returns whether the agent has yet to read what the others said while it did not run.
+fn has_just_stalled(members: &MembersView) -> bool {
+    members.stale.as_deref() == Some(Stale::Stalled.as_str())
+}
+
 /// Returns how many members there are in each state, and who says so.
 fn counts(members: &MembersView, own: &SelfView) -> String {
     let count = |state| members.members.iter().filter(|member| member.state == state).count();
@@ -113,7 +118,7 @@ fn counts(members: &MembersView, own: &SelfView) -> String {
         (count(Liveness::Suspect), "suspect"),
         // Missing members have the state `away` too.
         (count(Liveness::Away).saturating_sub(missing), "away"),
-        (missing, "not back"),
+        (missing, "missing"),
         (own.not_met.len(), "not met"),
         (count(Liveness::Down), "down"),
         (count(Liveness::Left), "left"),
@@ -143,6 +148,8 @@ fn notes(members: &MembersView, own: &SelfView) -> Vec<String> {
         Some(format!("{name} has been away since {since}, and should be back by {back}{heir}"))
     });
     let new = just_connected(members).filter(|_| own.not_met.is_empty()).map(str::to_owned);
+    let stalled = "This agent has just stalled, and is catching up";
+    let stalled = has_just_stalled(members).then(|| stalled.to_owned());
     let insecure = "INSECURE: anyone on the network can forge messages";
     let insecure = own.insecure_plaintext.then(|| insecure.to_owned());
     let others = [
@@ -154,7 +161,59 @@ fn notes(members: &MembersView, own: &SelfView) -> Vec<String> {
         setup::restart_note(own),
         own.outages_gap.as_deref().map(past::gap),
         new,
+        stalled,
         insecure,
     ];
     away.chain(others.into_iter().flatten()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{from_value, json};
+
+    use super::*;
+    use crate::diagnosis::{cluster, words};
+
+    #[tokio::test]
+    async fn all_is_well_only_once_a_stalled_agent_has_caught_up() {
+        let (mut members, mut own) = cluster(0).await;
+        own.standing_age_s = 600.0;
+        for stale in [None, Some(Stale::Stalled)] {
+            members.stale = stale.map(|stale| stale.as_str().to_owned());
+            let status = Status::new(&members, &own, &[]);
+            assert_eq!(status.summary().starts_with("All is well"), stale.is_none());
+            assert_eq!(status.notes.concat().contains("catching up"), stale.is_some());
+        }
+    }
+
+    #[tokio::test]
+    async fn people_and_programs_get_the_same_word_for_a_missing_member() {
+        let (mut members, own) = cluster(1).await;
+        let why = json!({
+            "reason": "missing", "host_answers": false, "accused_by": [], "observers": 0,
+            "confirmed": false,
+        });
+        members.members[1].why = Some(from_value(why).unwrap());
+        members.members[1].state = Liveness::Away;
+        let status = Status::new(&members, &own, &[]);
+        assert_eq!(json!(status.problems[0])["problem"], "missing");
+        assert_eq!(status.problems[0].title(), "MISSING");
+        assert_eq!(words::state_of(&members.members[1]), "MISSING");
+        assert!(status.summary().starts_with("1 up, 1 missing"), "{}", status.summary());
+
+        // It keeps the word when it is down. One that is late after a planned stop never has it.
+        for (reason, host_answers) in [
+            ("missing", false),
+            ("missing", true),
+            ("did-not-return", false),
+            ("did-not-return", true),
+        ] {
+            let why = json!({
+                "reason": reason, "host_answers": host_answers, "accused_by": [], "observers": 0,
+                "confirmed": true,
+            });
+            let why = from_value(why).unwrap();
+            assert_eq!(words::reason(&why).starts_with("missing"), reason == "missing");
+        }
+    }
 }

@@ -33,7 +33,7 @@ pub(crate) fn state(state: Liveness) -> String {
 
 /// Returns the state of a member. One that is away without a word is a reason to worry, too.
 pub(crate) fn state_of(member: &MemberView) -> String {
-    if is_missing(member) { "NOT BACK".to_owned() } else { state(member.state) }
+    if is_missing(member) { "MISSING".to_owned() } else { state(member.state) }
 }
 
 /// Returns whether the member is away without a word, as after a power cut. When it was lost is not
@@ -43,7 +43,7 @@ pub(crate) fn is_missing(member: &MemberView) -> bool {
 }
 
 /// Why a member is away without a word.
-pub(crate) const MISSING: &str = "not back yet since other hosts restarted, as after a power cut";
+pub(crate) const MISSING: &str = "not seen since other hosts restarted, as after a power cut";
 
 /// What it means that a member has expired.
 pub(crate) const EXPIRED: &str = "it no longer counts against the majority";
@@ -60,11 +60,12 @@ pub(crate) fn reason(why: &WhyView) -> &str {
         }
         Some(Reason::Silent) => "silent: host down, cut off or blocked",
         Some(Reason::Deaf) => "does not hear the others",
-        Some(Reason::DidNotReturn | Reason::Missing) if why.host_answers => {
-            "not back in time: the host is up, but its agent is not running"
+        Some(Reason::Missing) if why.host_answers => {
+            "missing: the host is up, but its agent is not running"
         }
-        Some(Reason::Missing) => {
-            "not back in time since other hosts restarted, as after a power cut"
+        Some(Reason::Missing) => "missing since other hosts restarted, as after a power cut",
+        Some(Reason::DidNotReturn) if why.host_answers => {
+            "not back in time: the host is up, but its agent is not running"
         }
         Some(Reason::DidNotReturn) => "not back in time",
         Some(Reason::Unknown(name)) => name,
@@ -193,7 +194,7 @@ pub(crate) fn event(event: &EventView) -> String {
             let left = event.back_within_s.unwrap_or_default();
             let due = time(&later(&event.time, left), left);
             match &event.why {
-                Some(_) => format!("NOT BACK  {MISSING}"),
+                Some(_) => format!("MISSING  {MISSING}"),
                 None => format!("away{age}, back by {due}"),
             }
         }

@@ -184,7 +184,7 @@ fn of_host(liveness: Liveness, cause: Option<&Cause>, lasted: Duration) -> State
     })
 }
 
-const MISSING: &str = "not back when other hosts had restarted, as after a power cut";
+const MISSING: &str = "missing after other hosts restarted, as after a power cut";
 
 fn of_service(service: &ServiceObservation, now: Timestamp) -> State {
     let is_gone = matches!(service.reason, ServiceReason::AgentLeft | ServiceReason::Removed);
