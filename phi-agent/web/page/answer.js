@@ -13,7 +13,7 @@ const wide = matchMedia("(width >= 60rem)");
  * Shows what stands in backticks as code.
  * @type {(text: string | null) => Child[]}
  */
-const prose = (text) =>
+export const prose = (text) =>
   (text ?? "").split(/`([^`]+)`/).map((part, place) => (place % 2 ? h("code", {}, part) : part));
 
 /** @type {(rows: [string, (string | null)[]][]) => View} */
@@ -73,7 +73,8 @@ export function headline({ summary, cut_off, problem_count: count }) {
 
 /** @type {(state: State, isGone: boolean, isBrief: boolean) => View} */
 export function answerView({ answer, demo }, isGone, isBrief) {
-  const tone = isGone ? "idle" : answer.problem_count ? "bad" : "good";
+  const withoutProblems = answer.is_informed ? "good" : "idle";
+  const tone = isGone ? "idle" : answer.problem_count ? "bad" : withoutProblems;
   const title = h(
     "h1",
     { "aria-live": "polite" },

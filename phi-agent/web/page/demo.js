@@ -38,18 +38,27 @@ export const demoView = (processes) =>
     h("ul", {}, processes.map(controls)),
   );
 
+/** @type {(process: Process) => string} */
+const repair = ({ name, state }) =>
+  `press ${state === "paused" ? "Resume" : "Restart"} next to ${name}, above`;
+
 /**
- * Returns what to do about an agent or a service. In the demo, a button replaces the usual advice.
+ * Says why the page gets no data. It reads the first process of the demo.
+ * @type {(processes: Process[]) => string}
+ */
+export function withoutAgent([agent]) {
+  const what = `This page gets its data from ${agent.name}`;
+  if (agent.state === "running") return `${what}, which does not answer yet.`;
+  return `${what}, which you have ${agent.state}: ${repair(agent)}.`;
+}
+
+/**
+ * Returns what to do about an agent, a service, or without a name the cluster. The usual advice is
+ * for hosts with units and logs. The demo has only its buttons.
  * @type {(usual: string[], name: string | null, processes?: Process[]) => string[]}
  */
 export function adviceFor(usual, name, processes) {
   if (!processes) return usual;
-  const broken = processes.filter(
-    (it) => it.state !== "running" && `${it.name}/`.startsWith(`${name}/`),
-  );
-  const repairs = broken.map(
-    (it) => `press ${it.state === "paused" ? "Resume" : "Restart"} next to ${it.name}, above`,
-  );
-  // The agents of the demo have no hosts to log in to.
-  return repairs.length ? repairs : usual.filter((line) => !line.includes("ssh "));
+  const broken = processes.filter((process) => process.state !== "running");
+  return broken.filter((process) => !name || `${process.name}/`.startsWith(`${name}/`)).map(repair);
 }

@@ -1,10 +1,10 @@
 // Puts the page together, after each message and each change of the address.
 
-import { answerView, headline } from "./answer.js";
-import { demoView } from "./demo.js";
+import { answerView, headline, prose } from "./answer.js";
+import { demoView, withoutAgent } from "./demo.js";
 import { h, patch } from "./dom.js";
 import { linksView } from "./links.js";
-import { memberView } from "./member.js";
+import { briefMemberView, memberView } from "./member.js";
 import { loadOutages, outagesView } from "./outages.js";
 import { current, link } from "./route.js";
 import { servicesView } from "./services.js";
@@ -15,11 +15,19 @@ import { latestView, timelineView } from "./timeline.js";
 const LOST =
   "The command that serves this page does not answer. If you started it again, open its new address.";
 const DETAIL_WITHIN_MS = 5000;
+/** How long a change waits for the member's new details. "Loading" would flash otherwise. */
+const DETAIL_WAIT_MS = 150;
 
 /** @type {State | undefined} */
 let state;
-/** @type {Detail | null} */
-let detail = null;
+/**
+ * The details of the member in view, its tile when they were requested, and whether a later request
+ * has failed.
+ * @type {{ detail: Detail | null, tile: Tile, hasFailed: boolean } | undefined}
+ */
+let loaded;
+/** @type {Process[] | undefined} */
+let demo;
 let isLost = false;
 /** @type {string | null} */
 let outage = null;
@@ -35,8 +43,18 @@ const isGone = () => isLost || !!outage;
 /** @type {() => { title: string, text?: string } | undefined} */
 function whyOld() {
   if (isLost) return { title: "NO CONNECTION", text: LOST };
-  if (outage) return { title: "NO AGENT", text: outage };
+  if (outage) return { title: "NO AGENT", text: demo ? withoutAgent(demo) : outage };
   if (state?.answer.cut_off) return { title: "CUT OFF" };
+}
+
+/**
+ * Returns the details of a member, unless the stream has newer data than they have.
+ * @type {(tile: Tile) => Detail | null}
+ */
+function detailOf(tile) {
+  if (!loaded || JSON.stringify(loaded.tile) !== JSON.stringify(tile)) return null;
+  // Without a server, the banner marks all data as old.
+  return loaded.hasFailed && !isLost ? null : loaded.detail;
 }
 
 /** @type {(state: State) => Child} */
@@ -46,7 +64,10 @@ function content(state) {
   if (route.view === "links") return linksView(state, route);
   if (route.view === "outages") return outagesView(route);
   const tile = chosen();
-  if (tile) return detail?.member.id === tile.id && memberView(state, tile, detail, isGone());
+  if (tile) {
+    const detail = detailOf(tile);
+    return detail ? memberView(state, tile, detail, isGone()) : briefMemberView(tile, isGone());
+  }
   // The name may belong to several members, or to none.
   const search = route.member ? { q: route.member, ...route } : route;
   return h("div", { id: "overview" }, tilesView(state, search), latestView(state));
@@ -92,7 +113,7 @@ function render() {
       "main",
       { tabindex: -1 },
       // The buttons come first, so that they do not move when the answer grows.
-      state?.demo && demoView(state.demo),
+      demo && demoView(demo),
       old &&
         h(
           "div",
@@ -100,7 +121,7 @@ function render() {
           state
             ? h("b", { role: "alert" }, `${old.title}: all data on this page is old.`)
             : h("h1", {}, h("span", { role: "alert" }, old.title)),
-          old.text && h("p", {}, old.text),
+          old.text && h("p", {}, prose(old.text)),
         ),
       state && [
         answerView(state, isGone(), isBrief()),
@@ -120,9 +141,11 @@ async function loadDetail() {
   isLoading = true;
   try {
     const signal = AbortSignal.timeout(DETAIL_WITHIN_MS);
-    detail = await (await fetch(`members/${tile.id}`, { signal })).json();
+    const detail = await (await fetch(`members/${tile.id}`, { signal })).json();
+    loaded = { detail, tile, hasFailed: false };
   } catch {
-    isLost = true;
+    // Only the stream says whether the server is lost.
+    if (loaded) loaded.hasFailed = true;
   }
   isLoading = false;
   render();
@@ -158,11 +181,15 @@ addEventListener("click", ({ target }) => {
 addEventListener("hashchange", () => {
   const before = route;
   route = current();
+  if (before.member !== route.member) loaded = undefined;
   refresh();
   if (before.member !== route.member || before.view !== route.view) goToPlace(history.state);
 });
 document.addEventListener("visibilitychange", refresh);
-subscribe((next, lost, why) => {
-  [state, isLost, outage] = [next, lost, why];
-  refresh();
+subscribe((news) => {
+  ({ state, isLost, outage, demo } = news);
+  loadDetail();
+  loadOutages(route, refresh);
+  if (isLoading) setTimeout(render, DETAIL_WAIT_MS);
+  else render();
 });

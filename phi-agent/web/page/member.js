@@ -137,6 +137,18 @@ const charts = (detail, threshold) => [
 ];
 
 /**
+ * Shows what the stream says about a member, while its details are not current.
+ * @type {(tile: Tile, isGone: boolean) => View}
+ */
+export const briefMemberView = (tile, isGone) =>
+  h(
+    "section",
+    { id: "brief-member", class: "card" },
+    h("h2", {}, symbol(toneOf(tile)), isGone && "Last known: ", `${tile.name} ${tile.state}`),
+    h("p", {}, isGone ? "Its details are not known." : "Loading its details…"),
+  );
+
+/**
  * `isGone` says that no data comes any more. Figures about the present moment are then left out.
  * @type {(state: State, tile: Tile, detail: Detail, isGone: boolean) => View}
  */

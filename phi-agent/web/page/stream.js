@@ -7,9 +7,8 @@ const RETRY_MS = 1000;
 /** @typedef {Partial<State> & { lost?: boolean }} Message */
 
 /**
- * Calls `onChange` after each message. `lost` says that the server does not answer, and `outage` why
- * its agent does not. Either can come before the first state.
- * @type {(onChange: (state: State | undefined, lost: boolean, outage: string | null) => void) => void}
+ * Calls `onChange` after each message.
+ * @type {(onChange: (news: News) => void) => void}
  */
 export function subscribe(onChange) {
   const tabs = new BroadcastChannel(location.pathname);
@@ -28,7 +27,12 @@ export function subscribe(onChange) {
       source && known.lost && source.readyState === source.CLOSED ? RETRY_MS : SILENCE_MAX_MS,
     );
     const isWhole = known.answer && known.tiles && known.timeline && known.links;
-    onChange(isWhole && /** @type {State} */ (known), known.lost ?? false, known.outage ?? null);
+    onChange({
+      state: isWhole && /** @type {State} */ (known),
+      isLost: known.lost ?? false,
+      outage: known.outage ?? null,
+      demo: known.demo,
+    });
   }
 
   /** @type {(message: Message) => void} */

@@ -11,11 +11,22 @@ interface State {
   demo?: Process[];
 }
 
+/** What the stream has said so far. Each of the other fields can come before the first state. */
+interface News {
+  state?: State;
+  /** Whether the server does not answer. */
+  isLost: boolean;
+  /** Why its agent does not answer. */
+  outage: string | null;
+  demo?: Process[];
+}
+
 interface Answer {
   host: string;
   host_id: string;
   cluster: string;
   summary: string;
+  is_informed: boolean;
   setup: string | null;
   notes: string[];
   cut_off: string | null;

@@ -56,9 +56,11 @@ export async function mock(t) {
     if (path === "/v1/services") return response.end(JSON.stringify(services));
     if (path === "/v1/links") return response.end(JSON.stringify({ matrices: [matrix()] }));
     const document =
-      { "/v1/self": own, "/v1/members": { ...list, members }, "/v1/history": { ...past, events } }[
-        path
-      ] ?? members.find(({ id }) => path === `/v1/members/${id}`);
+      {
+        "/v1/self": own,
+        "/v1/members": { ...list, members, stale: null },
+        "/v1/history": { ...past, events },
+      }[path] ?? members.find(({ id }) => path === `/v1/members/${id}`);
     list.as_of_ns = String(process.hrtime.bigint());
     const majority = {
       present: members.filter((it) => it.state === "up").length,

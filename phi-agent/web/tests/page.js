@@ -271,6 +271,95 @@ test("one dead host is no lost zone, but half of the hosts may be a split", asyn
   assert.deepEqual(errors, []);
 });
 
+test("a member's view shows no old state as live", async (t) => {
+  const { socket, set } = await mock(t);
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
+  let gate = Promise.withResolvers();
+  await page.route("**/members/*", (route) => gate.promise.then(() => route.continue()));
+  const hold = () => (gate = Promise.withResolvers());
+  const visit = (n) => page.click(`[id="${String(n).padStart(32, "0")}"]`);
+  gate.resolve();
+
+  await visit(1);
+  await shows(page, "#member h2", /host-1\s+up/);
+  await page.goBack();
+  set(1, "down");
+  await shows(page, ".tile.bad", "host-1");
+  hold();
+  await visit(1);
+  await shows(page, "#data h2:has(.bad)", /^host-1 DOWN/);
+  await shows(page, "#data p", "Loading its details");
+  await audit(page, "loading-member");
+  gate.resolve();
+  await shows(page, "#member h2", /host-1\s+DOWN/);
+  await page.goBack();
+
+  await visit(2);
+  await shows(page, "#member h2", /host-2\s+up/);
+  hold();
+  set(2, "down");
+  await shows(page, "h1", "2 down");
+  assert.match(await page.textContent("#data h2"), /host-2\s+DOWN/);
+  gate.resolve();
+  await shows(page, "#member h2", /host-2\s+DOWN/);
+
+  // The details of a member that does not change get old too, but the server is not lost.
+  hold();
+  await shows(page, "#data p", "Loading its details");
+  assert.equal(await page.locator("#old").count(), 0);
+  gate.resolve();
+  await shows(page, "#member h2", /host-2\s+DOWN/);
+  assert.deepEqual(errors, []);
+});
+
+test("an agent that resumes gives no verdict until it has caught up", async (t) => {
+  const a1 = await agent(t, "frozen-a1", ANY_PORT);
+  const join = (n) => agent(t, `frozen-a${n}`, ANY_PORT, "--seed", a1.addr);
+  const [a2, victim] = await Promise.all([2, 3, 4, 5].map(join));
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", a1.socket)));
+  await shows(page, "#answer.good", "All is well: 5 up");
+  a1.kill("SIGSTOP");
+  await shows(page, "#old", "its process hangs");
+  victim.kill("SIGKILL");
+  await eventually(() => assert.match(ask("members", "--socket", a2.socket), /frozen-a3.*DOWN/));
+  await page.evaluate(() => {
+    const answer = document.querySelector("#answer");
+    window.answers = [];
+    const record = () => window.answers.push(`${answer.className}: ${answer.textContent}`);
+    const all = { subtree: true, childList: true, characterData: true, attributes: true };
+    new MutationObserver(record).observe(answer, all);
+  });
+  a1.kill("SIGCONT");
+  await shows(page, "#answer.bad h1", "4 up, 1 down");
+  const answers = await page.evaluate(() => window.answers);
+  const isVerdict = (answer) => /^card good|^card \w+: All is well/.test(answer);
+  assert.deepEqual(answers.filter(isVerdict), []);
+  await agent(t, "frozen-a3", victim.addr);
+  await shows(page, "#answer.good", "All is well: 5 up");
+  assert.deepEqual(errors, []);
+});
+
+test("the headers of a large matrix stay in sight", async (t) => {
+  const { socket } = await mock(t);
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
+  await page.click("nav >> text=Links");
+  const last = page.locator("#links tbody tr:last-child td:last-child");
+  for (const width of [360, 1280]) {
+    await page.setViewportSize({ width, height: 800 });
+    await last.scrollIntoViewIfNeeded();
+    await page.evaluate(() => scrollTo(0, document.body.scrollHeight));
+    for (const selector of ["thead th:last-child", "tbody tr:last-child th"]) {
+      const isOnTop = await page.locator(`#links ${selector}`).evaluate((header) => {
+        const { x, y, width, height } = header.getBoundingClientRect();
+        return header.contains(document.elementFromPoint(x + width / 2, y + height / 2));
+      });
+      assert.ok(isOnTop, `${selector} at ${width} pixels`);
+    }
+  }
+  if (process.env.SHOTS) await audit(page, "scrolled-links");
+  assert.deepEqual(errors, []);
+});
+
 test("a host and its replacement are told apart", async (t) => {
   const a1 = await agent(t, "old-a1", ANY_PORT);
   const join = (name) => agent(t, name, ANY_PORT, "--seed", a1.addr);
@@ -507,8 +596,16 @@ test("the buttons of the demo work", async (t) => {
   await audit(page, "member");
   await press("Resume agent-2");
   await shows(page, "h1", "5 up");
+  await press("Pause agent-1");
+  await shows(page, "#old", /NO AGENT.*press Resume next to agent-1/);
+  await page.reload();
+  await shows(page, "#old", /NO AGENT.*press Resume next to agent-1/);
+  await press("Resume agent-1");
+  await shows(page, "#answer.good", "5 up");
   await press("Kill agent-1");
-  await shows(page, "#old", "NO AGENT");
+  await shows(page, "#old", /NO AGENT.*press Restart next to agent-1/);
+  assert.doesNotMatch(await page.textContent("main"), /systemctl|\.sock|`/);
+  await audit(page, "demo-without-agent");
   await press("Restart agent-1");
   await shows(page, "#answer.good", "5 up");
   assert.deepEqual(errors, []);

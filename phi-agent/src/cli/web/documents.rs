@@ -43,6 +43,8 @@ struct Answer<'a> {
     host_id: &'a str,
     cluster: &'a Name,
     summary: &'a str,
+    /// Whether the lack of problems means that all is well.
+    is_informed: bool,
     setup: Option<&'a str>,
     notes: &'a [String],
     cut_off: Option<String>,
@@ -146,6 +148,7 @@ impl Snapshot {
             host_id: &self.own.id,
             cluster: &self.own.cluster,
             summary: &status.summary(),
+            is_informed: status.is_informed,
             setup: status.setup.as_deref(),
             notes: &status.notes,
             cut_off: words::warning(&self.members),

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use hyper::Request;
 use phi_node::ident::Incarnation;
-use phi_node::internal::driver::clock;
+use phi_node::internal::driver::{Stale, clock};
 use serde::de::IgnoredAny;
 use tokio::sync::{Notify, watch};
 use tokio::time::{sleep, timeout};
@@ -106,12 +106,18 @@ async fn refresh(client: &ApiClient, model: &watch::Sender<Model>, has_service_n
         services: (!has_service_news).then(|| Arc::clone(services)),
     });
     let mut asked = Box::pin(snapshot(client, known));
-    let answer = loop {
+    let mut answer = loop {
         match timeout(ANSWER_WITHIN, &mut asked).await {
             Ok(answer) => break answer,
             Err(_late) => model.send_modify(|model| model.on_outage(HANGS, clock::now())),
         }
     };
+    // If the agent hung between two questions, the earlier answers do not know of its stall.
+    if let Ok(snapshot) = &mut answer
+        && clock::now() >= asked_at + ANSWER_WITHIN
+    {
+        snapshot.members.stale.get_or_insert_with(|| Stale::Stalled.as_str().to_owned());
+    }
     let reply = answer.map_err(|error| {
         if matches!(error, AskError::TimedOut { .. }) {
             HANGS.to_owned()
