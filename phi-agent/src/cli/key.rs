@@ -105,7 +105,7 @@ fn plaintext_warning(own: &SelfView) -> Option<&'static str> {
 }
 
 fn table(own: &SelfView) -> String {
-    let mut text = format!("{:<10} {:<6} {:<10} USED BY\n", "KEY", "SEALS", "LAST USED");
+    let mut text = format!("{:<10} {:<9} {:<10} USED BY\n", "KEY", "ENCRYPTS", "LAST USED");
     for key in &own.keys {
         let KeyView { id, used_age_s, used_by, .. } = key;
         // The API marks the entry that the agent sends with, even if that entry encrypts nothing.
@@ -116,7 +116,7 @@ fn table(own: &SelfView) -> String {
         let own = key.seals.then_some("this host");
         let names: Vec<&str> = own.into_iter().chain(names).collect();
         // Writing to a string cannot fail.
-        let _ = writeln!(text, "{id:<10} {seals:<6} {used:<10} {}", few(&names));
+        let _ = writeln!(text, "{id:<10} {seals:<9} {used:<10} {}", few(&names));
     }
     for UnknownKeyView { id, from, count, age_s, .. } in &own.unknown_keys {
         let _ = writeln!(
@@ -147,6 +147,7 @@ mod tests {
         let key = json!({ "id": "50201d52", "seals": true, "used_by": [] });
         own.keys = vec![from_value(key).unwrap()];
         assert!(table(&own).contains("50201d52   yes "), "{}", table(&own));
+        assert!(table(&own).starts_with("KEY        ENCRYPTS "), "{}", table(&own));
         assert_eq!(plaintext_warning(&own), None);
 
         own.insecure_plaintext = true;
