@@ -35,6 +35,7 @@ from ordinary import ORDINARY
 from outages import OUTAGES
 from partial import PARTIAL
 from planned import PLANNED
+from playbook import ansible_playbook
 from policy import POLICY
 from recipes import (
     dnsmasq,
@@ -61,7 +62,7 @@ GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *TURNOVER, *CONFIRMATION, *NAT, *BOOTS
 RECIPES = (keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 GROUPS = {
     "services": (*SERVICES, *FAILOVER, *PLANNED),
-    "guides": (*GUIDES, *PARTIAL, *INNER, *JOBS, *OUTAGES),
+    "guides": (*GUIDES, *PARTIAL, *INNER, *JOBS, *OUTAGES, ansible_playbook),
     "tenure": WORKERS,
     "findings": (*GRAY, repeated_blackouts),
     "recipes": RECIPES,

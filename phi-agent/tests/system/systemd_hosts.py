@@ -242,7 +242,15 @@ class Site:
 
 @contextlib.contextmanager
 def site(program: Path, names: Sequence[str], packages: Sequence[str] = ()) -> Iterator[Site]:
-    """Yields hosts whose agents have met. After an error, it says where their journals are."""
+    """Yields hosts whose agents have met."""
+    with bare_site(program, names, packages) as hosts:
+        hosts.form_cluster()
+        yield hosts
+
+
+@contextlib.contextmanager
+def bare_site(program: Path, names: Sequence[str], packages: Sequence[str]) -> Iterator[Site]:
+    """Yields hosts without phi. After an error, it says where their journals are."""
     base = root_file_system(packages)
     with contextlib.ExitStack() as cleanup:
         folder = Path(tempfile.gettempdir()) / f"phi-site-{os.urandom(4).hex()}"
@@ -266,7 +274,6 @@ def site(program: Path, names: Sequence[str], packages: Sequence[str] = ()) -> I
             host.write("/etc/hosts", "127.0.0.1 localhost\n" + addresses)
         try:
             hosts.power_on()
-            hosts.form_cluster()
             yield hosts
         except Exception as error:
             logs = Path(tempfile.mkdtemp(prefix="phi-trial-"))
