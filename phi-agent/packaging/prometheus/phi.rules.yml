@@ -44,7 +44,7 @@ groups:
           description: "For the reason, run `phi status {{ $labels.member }}/{{ $labels.name }}`."
 
       - alert: PhiFinding
-        # All hosts give the same finding. The range bridges scrapes that fail, as they do on a
+        # Many hosts give the same finding. The range bridges scrapes that fail, as they do on a
         # lossy network, and agents that restart.
         expr: max by (job, cluster, kind, subject) (max_over_time(phi_finding[5m])) == 1
         labels:

@@ -3,11 +3,14 @@
 //! A member that is gone has an *heir* if a new member has taken its address, or if exactly one
 //! running member has its name. A name that several carry shows nothing.
 //!
-//! | the member | with an heir |
-//! |---|---|
-//! | its process has ended | is [replaced](is_replaced) at once |
-//! | ephemeral, and only silent | [expires](super::expiry) early, with a majority |
-//! | not ephemeral, and only silent | stays down, until its operator has looked |
+//! | the member that is gone | its heir | the member |
+//! |---|---|---|
+//! | any | has its name and its address | is [replaced](is_replaced) at once |
+//! | ephemeral | is new, and has its address | is replaced at once |
+//! | ephemeral, and its port refuses | has its name | is replaced at once |
+//! | has announced a restart | has its name | is replaced soon, or at once if the heir is new |
+//! | has left, or is ephemeral and only silent | has its name | [expires](super::expiry) early |
+//! | not ephemeral, and died without a word | has only its name | stays down |
 //!
 //! A process that has ended is on no side of a partition, so dropping it needs no majority. It
 //! still needs an heir, because the member may only be restarting.
