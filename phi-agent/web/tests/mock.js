@@ -21,6 +21,8 @@ export async function mock(t) {
     ...(n > 0 && n < 5 && { observed: true, phi: 0.1, rtt_s: 0.0004 }),
   }));
   const streams = new Set();
+  const setStale = (why) => (list.stale = why);
+  setStale(null);
   let [seq, events] = [0, []];
 
   const findings = [];
@@ -56,11 +58,9 @@ export async function mock(t) {
     if (path === "/v1/services") return response.end(JSON.stringify(services));
     if (path === "/v1/links") return response.end(JSON.stringify({ matrices: [matrix()] }));
     const document =
-      {
-        "/v1/self": own,
-        "/v1/members": { ...list, members, stale: null },
-        "/v1/history": { ...past, events },
-      }[path] ?? members.find(({ id }) => path === `/v1/members/${id}`);
+      { "/v1/self": own, "/v1/members": { ...list, members }, "/v1/history": { ...past, events } }[
+        path
+      ] ?? members.find(({ id }) => path === `/v1/members/${id}`);
     list.as_of_ns = String(process.hrtime.bigint());
     const majority = {
       present: members.filter((it) => it.state === "up").length,
@@ -101,5 +101,5 @@ export async function mock(t) {
     events = [...events.slice(-299), event];
     streams.forEach((stream) => stream.write(`${JSON.stringify(event)}\n`));
   }
-  return { socket, streams, set, find };
+  return { socket, streams, set, setStale, find };
 }

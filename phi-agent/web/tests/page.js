@@ -320,6 +320,8 @@ test("an agent that resumes gives no verdict until it has caught up", async (t) 
   await shows(page, "#answer.good", "All is well: 5 up");
   a1.kill("SIGSTOP");
   await shows(page, "#old", "its process hangs");
+  // Once the others have given up on it, no news waits for it in its socket.
+  await eventually(() => assert.match(ask("members", "--socket", a2.socket), /frozen-a1.*DOWN/));
   victim.kill("SIGKILL");
   await eventually(() => assert.match(ask("members", "--socket", a2.socket), /frozen-a3.*DOWN/));
   await page.evaluate(() => {
@@ -336,6 +338,19 @@ test("an agent that resumes gives no verdict until it has caught up", async (t) 
   assert.deepEqual(answers.filter(isVerdict), []);
   await agent(t, "frozen-a3", victim.addr);
   await shows(page, "#answer.good", "All is well: 5 up");
+  assert.deepEqual(errors, []);
+});
+
+// A real agent often catches up between two requests, so the test above can miss that moment.
+test("the page says that its agent is catching up", async (t) => {
+  const { socket, setStale } = await mock(t);
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
+  await shows(page, "#answer.good h1", "All is well: 1000 up");
+  setStale("stalled");
+  await shows(page, "#answer.idle", /^1000 up.*is catching up/);
+  if (process.env.SHOTS) await audit(page, "catching-up");
+  setStale(null);
+  await shows(page, "#answer.good h1", "All is well: 1000 up");
   assert.deepEqual(errors, []);
 });
 
