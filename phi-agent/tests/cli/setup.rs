@@ -108,7 +108,7 @@ fn the_help_warns_that_forget_after_affects_the_whole_cluster() {
     let (_, help, _) = outcome(&["run", "--help"]);
     // The help is wrapped to the width of the terminal.
     let help = help.split_whitespace().collect::<Vec<_>>().join(" ");
-    let warning = "The shortest value of any member applies to the whole cluster, and ends the \
+    let warning = "The shortest value of any member applies to all. Below 3days, it also ends the \
                    alarm for a dead host";
     assert!(help.contains(warning), "{help}");
 }

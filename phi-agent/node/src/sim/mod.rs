@@ -77,12 +77,12 @@
 //! row, and loses power. That agent must decide each state within 0.3 s, and all members must list
 //! it within 15 s. Its disk and its clock are sound.
 //!
-//! `alarms` checks that an alarm ends only when its subject recovers, or when an operator acts. Each
-//! of 3 to 6 hosts has a server and a job. A server crashes, a job fails, a unit does not start
-//! after a reboot, or a host dies. Then all agents restart or lose their power, some with an old
-//! disk, a new member takes the address of the dead host, or that host expires. Each second, every
-//! agent that has run for 30 s must show exactly the true alarms, nothing that the operator has
-//! removed, and no *failed* that rests on a disk.
+//! `alarms` checks that an alarm ends only when its subject recovers, or when an operator acts.
+//! Each of 3 to 6 hosts has a server and a job. A server crashes, a job fails, a unit does not
+//! start after a reboot, or a host dies. Then all agents restart or lose their power, some with an
+//! old disk, a new member takes the address of the dead host, or that host expires. Each second,
+//! every agent that has run for 30 s must show exactly the true alarms, nothing that the operator
+//! has removed, and no *failed* that rests on a disk.
 //!
 //! # Checkers
 //!
