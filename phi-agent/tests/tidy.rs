@@ -37,6 +37,7 @@ const NODE: &[&[&str]] = &[
     &["wire"],
     &["seal"],
     &["proto"],
+    &["readiness"],
     &["services"],
     &["findings"],
     &["engine"],

@@ -29,6 +29,7 @@ pub mod ident;
 pub mod internal;
 mod mailbox;
 pub mod proto;
+mod readiness;
 mod seal;
 #[expect(missing_docs, reason = "only `internal` has most of these items")]
 mod services;

@@ -22,7 +22,8 @@ const LOOK_UP: Duration = Duration::from_secs(1);
 /// The time for an answer when `--timeout` has ended, or is shorter.
 const LAST_ANSWER: Duration = Duration::from_millis(750);
 /// The same for a question about a failure, which the agent [holds](Question::held_for) longer.
-const LAST_ANSWER_ON_FAILURE: Duration = Duration::from_secs(4);
+const LAST_ANSWER_ON_FAILURE: Duration =
+    Question::Failure.held_for().saturating_add(Duration::from_millis(500));
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]

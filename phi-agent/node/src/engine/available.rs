@@ -159,7 +159,7 @@ mod tests {
     use super::*;
     use crate::engine::levels::LevelWatch;
     use crate::proto::test_network::{Net, addr, config, id};
-    use crate::services::{Layer, Registry, ServiceReason};
+    use crate::services::{Reader, Registry, ServiceReason};
     use crate::wire::service::Service;
 
     /// Method: members 4 and 5 reach only host 1. They have a server each, and so has host 3.
@@ -178,9 +178,9 @@ mod tests {
         net.run_ms(40_000);
         let all: BTreeSet<NodeId> = (1..=5).map(id).collect();
         for (reader, last_listed) in [(1, 5), (2, 3)] {
-            let (mut layer, now) = (Layer::new(Registry::default(), net.node(reader)), net.now);
+            let (mut layer, now) = (Reader::new(Registry::default(), net.node(reader)), net.now);
             layer.take_events(net.node_mut(reader), now);
-            let (node, listing) = (net.node(reader), layer.board.listing());
+            let (node, listing) = (net.node(reader), layer.services.board.listing());
             assert_eq!(listing.iter().count(), 3, "it knows all servers");
             let sources = Sources { node, listing, own_addr: addr(reader), now };
             for (service, first_listed) in [(None, 1), ("web".parse().ok(), 3)] {

@@ -12,6 +12,7 @@ use super::{Engine, Turn};
 use crate::findings;
 use crate::proto::NodeControl as _;
 use crate::proto::{Config, Memory, Node, Setup};
+use crate::readiness::Tracker;
 use crate::services::{BootId, Calendar, Checkpoint, Layer, Registry, Saved};
 
 /// What the last process has left in the state directory, apart from its identity.
@@ -74,6 +75,7 @@ impl Engine {
         }
 
         Self {
+            readiness: Tracker::new(&node),
             node,
             services,
             findings: findings::Board::default(),

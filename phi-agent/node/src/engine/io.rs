@@ -11,10 +11,10 @@ use phi_core::Timestamp;
 
 use super::labels::Relabelled;
 use super::roster::Update;
-use super::tenure::Conditions;
 use crate::findings::FindingEvent;
 use crate::ident::{Name, NodeId};
 use crate::proto;
+use crate::readiness::Conditions;
 use crate::services::verdict::Who;
 use crate::services::{
     Beat, Checked, Declared, DeclaredJob, OwnCheck, Reporter, Saved, ServiceEvent,

@@ -275,7 +275,7 @@ impl Failures {
 mod tests {
     use super::*;
     use crate::proto::test_network::Net;
-    use crate::services::{Layer, Registry};
+    use crate::services::{Reader, Registry};
 
     /// Lets member 1 report these reasons three times over. Returns whether member 2 sees it flap.
     fn flaps(round: &[(ServiceReason, bool)]) -> bool {
@@ -288,7 +288,7 @@ mod tests {
 
     fn flaps_as(is_job: bool, rounds: usize, round: &[(ServiceReason, bool)]) -> bool {
         let (mut net, mut flaps) = (Net::agents(3), Flaps::default());
-        let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
+        let mut layer = Reader::new(Registry::default(), &net.nodes[&2]);
         let steps = [(ServiceReason::Alive, false)].iter().chain(round);
         for (changes, &(reason, failed)) in
             (0..).zip(steps.cycle().take(rounds * (round.len() + 1)))

@@ -137,8 +137,8 @@ pub(crate) use config::{FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard};
 #[cfg(feature = "sim")]
 pub(crate) use context::WaitChange;
 pub(crate) use hosts::reach;
-pub(crate) use hosts::recheck_spacing;
 pub(crate) use hosts::results::{CheckResults, is_uncheckable};
+pub(crate) use hosts::{LAST_WORDS, recheck_spacing};
 pub(crate) use io::{Fault, ForgetError, Heard, LISTENED_MAX, Memory, SEEDS_MAX, SeedState};
 #[cfg(feature = "sim")]
 pub(crate) use membership::TOMBSTONES_KEPT;

@@ -3,7 +3,7 @@
 use super::*;
 use crate::log::capture::Capture;
 use crate::proto::test_network::{Net, id};
-use crate::services::{Layer, Registry};
+use crate::services::{Reader, Registry};
 use crate::wire::{Cause, Span};
 
 #[test]
@@ -47,7 +47,7 @@ fn another_host_logs_an_outage_until_its_end_and_nothing_else() {
     use ServiceReason::{Alive, CheckFailed, Ended, Removed, Starting};
     for end in [Alive, Ended, Removed] {
         let (mut net, mut journal) = (Net::agents(3), Journal::default());
-        let mut layer = Layer::new(Registry::default(), &net.nodes[&2]);
+        let mut layer = Reader::new(Registry::default(), &net.nodes[&2]);
         let mut lines = Vec::new();
         for reason in [Starting, Alive, CheckFailed, Starting, end, Starting, Alive] {
             net.report(usize::from(reason != Removed), reason);

@@ -38,6 +38,7 @@ use crate::wire::record::{CHECKED_MAX, Packet};
 use crate::wire::{Message, Rumor};
 use objections::Objections;
 pub(crate) use target::recheck_spacing;
+pub(crate) use witness::LAST_WORDS;
 use witness::{Round, Witness};
 
 /// For so long after a question about an absent host without services, the witnesses check it.

@@ -28,7 +28,7 @@ const OUTSIDERS: usize = 3;
 /// They are among so many members after the subject, because the others are its neighbours.
 const CANDIDATES: usize = 16;
 /// For so long after its graceful leave or the verdict, datagrams of an agent are no sign of life.
-const LAST_WORDS: Duration = Duration::from_secs(1);
+pub(crate) const LAST_WORDS: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
 pub(crate) struct Witness {
