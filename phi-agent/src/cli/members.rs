@@ -124,7 +124,7 @@ fn text(mut view: MembersView, bearing: Bearing<'_>, shown: Columns) -> String {
     let is_plain = |it: &MemberView| {
         it.state == Liveness::Up && bearing.detail(it).is_none() && it.suspicion <= 0.0
     };
-    view.members.sort_by_cached_key(|it| is_plain(it) || it.state == Liveness::Left);
+    view.members.sort_by_key(|it| is_plain(it) || it.state == Liveness::Left);
     let is_alone = view.majority.known < 2 || view.members.len() < 2;
     let old = if is_alone { "" } else { ". The list shows what it knew before" };
     let warning = warning(&view).map(|it| it + old + ".\n\n");

@@ -22,7 +22,7 @@ pub(super) fn standing(view: &MembersView, own: &SelfView) -> Option<Problem> {
     // One that was away would not answer in any case.
     let counts = |member: &&MemberView| !member.is_self && member.state != Liveness::Left;
     let mut others: Vec<&MemberView> = view.members.iter().filter(counts).collect();
-    others.sort_by_cached_key(|member| member.state != Liveness::Up);
+    others.sort_by_key(|member| member.state != Liveness::Up);
     let other = others.first().map_or_default(|member| member.addr.ip().to_string());
     let (kind, what, advice) = match own.standing() {
         Standing::CutOff if others.is_empty() => {

@@ -53,7 +53,7 @@ impl RowWords {
 /// Returns the outages and the unseen time in one list, the oldest first.
 pub(crate) fn all_rows(view: &OutagesView) -> Vec<&Row> {
     let mut rows: Vec<&Row> = view.unseen.iter().chain(&view.outages).collect();
-    rows.sort_by_cached_key(|row| row.from);
+    rows.sort_by_key(|row| row.from);
     rows
 }
 

@@ -48,7 +48,7 @@ pub(super) fn all(view: &MembersView, own: &SelfView, past: &[EventView]) -> Vec
     problems.extend(not_met_yet(own, view));
     problems.extend(size::problem(view, own));
     let mut members: Vec<&MemberView> = view.members.iter().collect();
-    members.sort_by_cached_key(|member| member.state != Liveness::Down);
+    members.sort_by_key(|member| member.state != Liveness::Down);
     problems.extend(members.iter().filter_map(|member| missed(member, view, own, past)));
     problems.extend(keys);
     problems.extend(members.iter().filter_map(|member| link(member)));

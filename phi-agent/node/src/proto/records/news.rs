@@ -33,7 +33,7 @@ pub(super) fn send(
     // If not all fit, the same members must not wait each time. An older alarm still goes first.
     let first = net.cx.rng.below(bulk.len());
     bulk.rotate_left(first);
-    bulk.sort_by_cached_key(|id| store.get(*id).is_some_and(|it| it.body.content.is_calm()));
+    bulk.sort_by_key(|id| store.get(*id).is_some_and(|it| it.body.content.is_calm()));
     let mut waiting: BTreeSet<NodeId> = bulk.iter().copied().collect();
     for packet in chunks::pack(bulk, store).into_iter().map(packet) {
         if !records::send_values(to, &packet, table, net) {

@@ -92,7 +92,7 @@ impl Transfers {
     /// Removes and returns all, with those first that a node needs in order to join.
     pub(super) fn take(&mut self) -> Vec<Transfer> {
         let mut all = Vec::from(std::mem::take(&mut self.0));
-        all.sort_by_cached_key(|transfer| transfer.section == Section::Left);
+        all.sort_by_key(|transfer| transfer.section == Section::Left);
         all
     }
 }

@@ -79,9 +79,7 @@ impl WaitLog {
         let mut others: Vec<usize> = (0..truth.hosts()).collect();
         others.retain(|host| *host != observer && accused_at(*host).is_some());
         // A member on the other side of a partition cannot have helped.
-        others.sort_by_cached_key(|host| {
-            Reverse((truth.is_open(*host, observer), accused_at(*host)))
-        });
+        others.sort_by_key(|host| Reverse((truth.is_open(*host, observer), accused_at(*host))));
         others.truncate(OTHERS_MAX);
         let sentence = |host: usize| {
             let waits: Vec<String> = waits_of(host).map(|wait| wait.describe(end)).collect();

@@ -236,7 +236,7 @@ impl Draft {
 
     /// Takes a name and an address for a new pod. It prefers the name of a pod that has stopped.
     fn take_legacy(&mut self) -> Legacy {
-        self.free_names.sort_by_cached_key(|pod| !self.running.contains(pod));
+        self.free_names.sort_by_key(|pod| !self.running.contains(pod));
         let address = self.free_addresses.as_mut().and_then(Vec::pop);
         Legacy { name: self.free_names.pop(), address }
     }

@@ -48,7 +48,7 @@ impl<'a> Restored<'a> {
         if possible_move.is_some() {
             left.clear(); // they would spread to a cluster that never knew them
         }
-        to_contact.sort_by_cached_key(|member| member.finding != Finding::Alive);
+        to_contact.sort_by_key(|member| member.finding != Finding::Alive);
         let contacts = to_contact.iter().take(REMEMBERED_MAX).map(|member| member.addr).collect();
         Self { left, remembered, contacts, possible_move }
     }
