@@ -7,6 +7,7 @@ use super::problem::{Kind, Problem};
 use super::status::Status;
 use super::words::{FEW, coarse, time};
 use crate::views::findings::{FindingView, FindingsView};
+use crate::views::terms::{FindingKind, Scope};
 use crate::views::view::{MemberView, MembersView};
 
 impl Status {
@@ -45,7 +46,8 @@ impl Status {
 /// Returns whether a finding is about a lost group that misses no member any more. The finding
 /// itself lasts for another minute, so that its alert does not flap.
 fn has_returned(finding: &FindingView, all: &MembersView) -> bool {
-    finding.kind == "lost" && !all.members.iter().any(|member| is_lost_in(finding, member))
+    finding.kind() == FindingKind::Lost
+        && !all.members.iter().any(|member| is_lost_in(finding, member))
 }
 
 fn is_lost_in(loss: &FindingView, member: &MemberView) -> bool {
@@ -85,7 +87,7 @@ fn problem(finding: &FindingView, beneath: Vec<Problem>, all: &MembersView) -> P
 
 /// Returns the evidence. If the fault may have been repaired, this also says when the finding ends.
 fn what(finding: &FindingView) -> String {
-    let may_be_repaired = finding.kind == "flapping" || finding.is_quiet();
+    let may_be_repaired = finding.kind() == FindingKind::Flapping || finding.is_quiet();
     match finding.ends_in_s.filter(|_| may_be_repaired) {
         Some(left) => format!("{}; this ends in {} unless it recurs", finding.what, coarse(left)),
         None => finding.what.clone(),
@@ -94,7 +96,7 @@ fn what(finding: &FindingView) -> String {
 
 /// Returns whether a problem is only a part of `finding`.
 fn explains(finding: &FindingView, problem: &Problem, all: &MembersView) -> bool {
-    let is_lost = finding.kind == "lost";
+    let is_lost = finding.kind() == FindingKind::Lost;
     let is_gone = matches!(problem.kind, Kind::Down | Kind::Suspect | Kind::ServiceDown);
     if !(if is_lost { is_gone } else { problem.kind == Kind::Link }) {
         return false;
@@ -126,9 +128,11 @@ impl<'a> Bearing<'a> {
 
     /// Returns the findings about `member`, about a group of it, or about the whole network.
     pub(crate) fn about(self, member: &MemberView) -> impl Iterator<Item = &'a FindingView> {
-        self.findings.current().filter(|finding| match finding.kind.as_str() {
-            "lost" => is_lost_in(finding, member),
-            _ => finding.has(member) || finding.scope == "network",
+        self.findings.current().filter(|finding| {
+            if finding.kind() == FindingKind::Lost {
+                return is_lost_in(finding, member);
+            }
+            finding.has(member) || finding.scope() == Scope::Network
         })
     }
 
@@ -138,35 +142,37 @@ impl<'a> Bearing<'a> {
         let Some(own) = self.own.filter(|it| it.id != member.id) else { return [None; 2] };
         // This host knows best whether a link that it watches is cut.
         let may_be_cut = !member.observed || member.link_fault.is_some();
-        let all = || self.findings.current().filter(|it| it.kind != "cut" || may_be_cut);
+        let all =
+            || self.findings.current().filter(|it| it.kind() != FindingKind::Cut || may_be_cut);
         // A link that is cut shows no other fault.
         [(member, own), (own, member)].map(|(from, to)| {
-            all().filter(|it| it.hits(from, to)).min_by_key(|it| it.kind != "cut")
+            all().filter(|it| it.hits(from, to)).min_by_key(|it| it.kind() != FindingKind::Cut)
         })
     }
 
     /// Returns in a few words what is wrong with a member that is up.
     pub(crate) fn detail(self, member: &MemberView) -> Option<&'static str> {
         let is_own_fault = |it: &&FindingView| {
-            it.kind != "lost" && !["service", "network"].contains(&it.scope.as_str())
+            it.kind() != FindingKind::Lost && !matches!(it.scope(), Scope::Service | Scope::Network)
         };
         // A cut from this host matters more here than any other fault.
-        let is_cut_off =
-            |it: &FindingView| it.kind == "cut" && self.on_link(member).contains(&Some(it));
+        let is_cut_off = |it: &FindingView| {
+            it.kind() == FindingKind::Cut && self.on_link(member).contains(&Some(it))
+        };
         let it = self.about(member).filter(is_own_fault).min_by_key(|it| !is_cut_off(it));
         let it = it.filter(|_| member.state == Liveness::Up)?;
-        let is_whole = ["host", "label"].contains(&it.scope.as_str());
+        let is_whole = matches!(it.scope(), Scope::Host | Scope::Label);
         // Of a host that is partly cut, or of links without a cause, only some links are cut.
-        let is_certain = !["host", "links"].contains(&it.scope.as_str()) || member.observed;
-        Some(match it.kind.as_str() {
-            "lossy" if is_whole => "loses packets",
-            "lossy" => "lossy link",
-            "cut" if is_certain && is_cut_off(it) => "cut from this host",
-            "cut" => "partly cut",
-            "slow" if is_whole => "slow",
-            "slow" => "slow link",
-            "stalling" => "stalls",
-            "flapping" => "flaps",
+        let is_certain = !matches!(it.scope(), Scope::Host | Scope::Links) || member.observed;
+        Some(match it.kind() {
+            FindingKind::Lossy if is_whole => "loses packets",
+            FindingKind::Lossy => "lossy link",
+            FindingKind::Cut if is_certain && is_cut_off(it) => "cut from this host",
+            FindingKind::Cut => "partly cut",
+            FindingKind::Slow if is_whole => "slow",
+            FindingKind::Slow => "slow link",
+            FindingKind::Stalling => "stalls",
+            FindingKind::Flapping => "flaps",
             _of_a_later_version => "has a finding",
         })
     }

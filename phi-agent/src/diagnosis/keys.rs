@@ -44,7 +44,7 @@ pub(super) fn wrong_key(member: &MemberView, own: &SelfView) -> Option<(String, 
     let mut keys = own.unknown_keys.iter();
     let key = keys.find(|key| key.from == member.addr && is_reason(key))?;
     let name = member.name.as_str();
-    let advice = if own.is_connected() || key.id == "plaintext" {
+    let advice = if own.is_connected() || key.is_plaintext() {
         // Only the settings of that host show whether it still belongs to this cluster.
         let forget = argument(member).unwrap_or_else(|| short_id(&member.id));
         format!(
@@ -135,7 +135,7 @@ fn problem(uses: &[&UnknownKeyView], view: &MembersView, own: &SelfView) -> Opti
     let is_outsider = !is_connected || view.is_alone();
     let was_member = member_at(key.from).is_some() || is_remembered(key.from, own);
     // A key may only be sent where the settings, or a common key, show that it belongs.
-    let advice = if key.id == "plaintext" {
+    let advice = if key.is_plaintext() {
         format!("if {from} belongs to this cluster, compare `phi key` there with a healthy host")
     } else if is_outsider && is_seed(key.from, own) || is_connected && up * 2 >= view.members.len()
     {
@@ -152,7 +152,7 @@ fn problem(uses: &[&UnknownKeyView], view: &MembersView, own: &SelfView) -> Opti
             own.name
         )
     };
-    let what = if key.id == "plaintext" {
+    let what = if key.is_plaintext() {
         lacks(key, &who)
     } else {
         format!("this host lacks the key {} of {who}", key.id)
@@ -162,7 +162,7 @@ fn problem(uses: &[&UnknownKeyView], view: &MembersView, own: &SelfView) -> Opti
 
 /// Says that `who` uses a key that this host lacks.
 fn lacks(key: &UnknownKeyView, who: &str) -> String {
-    if key.id == "plaintext" {
+    if key.is_plaintext() {
         format!("{who} uses no key, so this host ignores it")
     } else {
         format!("{who} uses the key {}, which this host lacks", key.id)

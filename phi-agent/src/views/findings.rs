@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 
 use super::finding_words;
 pub(crate) use super::finding_words::is_own_inbound_loss;
+use super::terms::{Direction, FindingKind, Scope};
 use super::value::{MonoNs, seconds, wall, wall_before};
 use super::view::MemberView;
 
@@ -139,13 +140,13 @@ impl FindingsView {
 impl FindingView {
     pub(crate) fn new(it: &Finding, now: Timestamp) -> Self {
         let (scope, label, values): (_, _, &[_]) = match &it.subject {
-            Subject::Network => ("network", None, &[]),
-            Subject::Label(key, value) => ("label", Some(key), std::slice::from_ref(value)),
-            Subject::Pair(key, values) => ("pair", Some(key), values),
-            Subject::Host(_) => ("host", None, &[]),
-            Subject::Link(_) => ("link", None, &[]),
-            Subject::Among(_) => ("links", None, &[]),
-            Subject::Service(..) => ("service", None, &[]),
+            Subject::Network => (Scope::Network, None, &[]),
+            Subject::Label(key, value) => (Scope::Label, Some(key), std::slice::from_ref(value)),
+            Subject::Pair(key, values) => (Scope::Pair, Some(key), values),
+            Subject::Host(_) => (Scope::Host, None, &[]),
+            Subject::Link(_) => (Scope::Link, None, &[]),
+            Subject::Among(_) => (Scope::Links, None, &[]),
+            Subject::Service(..) => (Scope::Service, None, &[]),
         };
         let hosts = it.subject.hosts();
         // A finding outlasts its fault, by up to 15 minutes. After a repair, people must see that.
@@ -153,8 +154,8 @@ impl FindingView {
         let least = if it.kind == Kind::Lost { BACK_SHOWN_S } else { QUIET_SHOWN_S };
         let quiet = (quiet >= least && !it.is_over).then(|| format!("; last seen {quiet} s ago"));
         Self {
-            kind: it.kind.as_str().to_owned(),
-            scope: scope.to_owned(),
+            kind: FindingKind::from(it.kind).as_str().to_owned(),
+            scope: scope.as_str().to_owned(),
             subject: it.subject.to_string(),
             name: hosts.first().filter(|_| hosts.len() == 1).map(|host| host.name.clone()),
             service: if let Subject::Service(_, name) = &it.subject {
@@ -165,7 +166,7 @@ impl FindingView {
             ids: hosts.iter().map(|host| host.id.to_string()).collect(),
             label: label.cloned(),
             values: values.to_vec(),
-            direction: it.direction.map(|it| it.as_str().to_owned()),
+            direction: it.direction.map(|way| Direction::from(way).as_str().to_owned()),
             amount: match it.kind {
                 Kind::Lossy | Kind::Slow | Kind::Stalling => Some(f64::from(it.amount) / 1e3),
                 Kind::Flapping => Some(f64::from(it.amount)),
@@ -185,6 +186,14 @@ impl FindingView {
         }
     }
 
+    pub(crate) fn kind(&self) -> FindingKind<'_> {
+        FindingKind::parse(&self.kind)
+    }
+
+    pub(crate) fn scope(&self) -> Scope<'_> {
+        Scope::parse(&self.scope)
+    }
+
     /// Returns whether its fault has not been seen for so long that it has probably ended.
     pub(crate) fn is_quiet(&self) -> bool {
         let [since, last_seen] =
@@ -201,17 +210,19 @@ impl FindingView {
 
     /// Returns whether the fault is on the way from one member to another.
     pub(crate) fn hits(&self, from: &MemberView, to: &MemberView) -> bool {
-        let direction = self.direction.as_deref();
-        let goes = |from, to| match self.scope.as_str() {
-            "network" => true,
-            "pair" | "link" => (self.side(from), self.side(to)) == (Some(0), Some(1)),
-            "links" => self.has(from) && self.has(to),
-            "host" | "label" => self.has(from) && (direction != Some("within") || self.has(to)),
-            _service_or_of_a_later_version => false,
+        let direction = self.direction.as_deref().map(Direction::parse);
+        let goes = |from, to| match self.scope() {
+            Scope::Network => true,
+            Scope::Pair | Scope::Link => (self.side(from), self.side(to)) == (Some(0), Some(1)),
+            Scope::Links => self.has(from) && self.has(to),
+            Scope::Host | Scope::Label => {
+                self.has(from) && (direction != Some(Direction::Within) || self.has(to))
+            }
+            Scope::Service | Scope::Unknown(_) => false,
         };
-        self.kind != "lost"
-            && (direction != Some("in") && goes(from, to)
-                || direction != Some("out") && goes(to, from))
+        self.kind() != FindingKind::Lost
+            && (direction != Some(Direction::In) && goes(from, to)
+                || direction != Some(Direction::Out) && goes(to, from))
     }
 
     /// Returns the place of the label of `member` among the values, or that of its id.

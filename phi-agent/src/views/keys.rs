@@ -10,6 +10,9 @@ use serde::{Deserialize, Serialize};
 
 use super::value::seconds;
 
+/// The id that stands for no key.
+const PLAINTEXT: &str = "plaintext";
+
 /// A key that an agent accepts.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
@@ -28,7 +31,14 @@ pub struct KeyView {
 impl KeyView {
     /// Returns whether this entry stands for messages without encryption.
     pub(crate) fn is_plaintext(&self) -> bool {
-        self.id == "plaintext"
+        self.id == PLAINTEXT
+    }
+}
+
+impl UnknownKeyView {
+    /// Returns whether the other member sends without encryption.
+    pub(crate) fn is_plaintext(&self) -> bool {
+        self.id == PLAINTEXT
     }
 }
 

@@ -4,6 +4,7 @@
 //! these enums instead. A new name then fails to compile until each `match` handles it.
 
 use phi_node::internal::driver::SeedProblem;
+use phi_node::internal::findings;
 use phi_node::internal::proto::{self, Change, Fault};
 use phi_node::internal::wire::{self, Cause, Staller};
 
@@ -104,6 +105,65 @@ terms! {
         NewIdentity = "new-identity",
         MajorityHeld = "majority-held",
         MajorityLost = "majority-lost",
+    }
+}
+
+terms! {
+    /// What a finding says is wrong.
+    FindingKind {
+        Lost = "lost",
+        Stalling = "stalling",
+        Flapping = "flapping",
+        Lossy = "lossy",
+        Cut = "cut",
+        Slow = "slow",
+    }
+}
+
+terms! {
+    /// What kind of subject a finding has.
+    Scope {
+        Network = "network",
+        Label = "label",
+        Pair = "pair",
+        Host = "host",
+        Link = "link",
+        Links = "links",
+        Service = "service",
+    }
+}
+
+terms! {
+    /// Which packets of its subject a finding concerns.
+    Direction {
+        Out = "out",
+        In = "in",
+        Both = "both",
+        Within = "within",
+    }
+}
+
+impl From<findings::Kind> for FindingKind<'_> {
+    fn from(value: findings::Kind) -> Self {
+        match value {
+            findings::Kind::Lost => Self::Lost,
+            findings::Kind::Stalling => Self::Stalling,
+            findings::Kind::Flapping => Self::Flapping,
+            findings::Kind::Lossy => Self::Lossy,
+            findings::Kind::Cut => Self::Cut,
+            findings::Kind::Slow => Self::Slow,
+        }
+    }
+}
+
+impl From<findings::Direction> for Direction<'_> {
+    fn from(value: findings::Direction) -> Self {
+        match value {
+            findings::Direction::Out => Self::Out,
+            findings::Direction::In => Self::In,
+            findings::Direction::Both => Self::Both,
+            findings::Direction::Within => Self::Within,
+        }
     }
 }
 
