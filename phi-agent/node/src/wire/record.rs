@@ -185,11 +185,16 @@ pub(crate) struct Chunk {
 }
 
 impl Content {
+    /// Returns whether its member is a `Cluster` in some program. Only those publish values.
+    pub(crate) const fn is_embedded(&self) -> bool {
+        self.values.is_some()
+    }
+
     /// Returns whether it says only what its agent is. Such a record is never urgent.
     pub(crate) fn is_bare(&self) -> bool {
         self.labels.is_none()
             && self.services.is_empty()
-            && self.values.is_none()
+            && !self.is_embedded()
             && self.normal_loss_ppm.is_none()
             && !self.is_unsaved
             && self.local_addr.is_none()
@@ -209,7 +214,7 @@ impl Content {
     /// Returns whether it has values, and says nothing else that `old` did not say. Link reports do
     /// not count, because their ages differ in each record.
     pub(crate) fn only_updates_values(&self, old: &Self) -> bool {
-        self.values.is_some() && {
+        self.is_embedded() && {
             let (values, link_reports) = (old.values.clone(), old.link_reports.clone());
             Self { link_reports, values, ..self.clone() } == *old
         }

@@ -263,7 +263,6 @@ impl MemberObservation {
     fn of(member: &Member, node: &Node, now: Timestamp) -> Self {
         let State { liveness, incarnation, .. } = member.state;
         let record = node.records().current(member.id);
-        let last_record = node.records().get(member.id);
         let link = member.watch.as_deref();
         let detector = link.map(|link| &link.detector);
         Self {
@@ -272,7 +271,7 @@ impl MemberObservation {
             addr: member.addr,
             labels: member.labels.clone(),
             values: record.and_then(|it| it.values.clone()).unwrap_or_default(),
-            is_embedded: last_record.is_some_and(|it| it.body.content.values.is_some()),
+            is_embedded: node.records().is_embedded(member.id),
             rests_on_one_source: member.rests_on_one_source(),
             version: node.records().agent(member.id).cloned(),
             liveness,

@@ -21,7 +21,7 @@ pub(super) fn send(
 ) -> BTreeSet<NodeId> {
     let now = net.cx.now;
     let packet = |chunks| Packet { is_news, ..carrying(chunks, store, now) };
-    let is_bulk = |it: &Record| it.body.content.values.is_some() && !it.is_urgent(now);
+    let is_bulk = |it: &Record| it.body.content.is_embedded() && !it.is_urgent(now);
     let (mut bulk, others): (Vec<_>, Vec<_>) =
         ids.into_iter().partition(|id| store.get(*id).is_some_and(is_bulk));
     for chunks in chunks::pack(others, store) {

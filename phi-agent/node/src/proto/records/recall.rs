@@ -156,8 +156,8 @@ impl Records {
     /// Returns what runs `id`. Without its record, it is an agent if the cluster has any.
     pub(crate) fn runner(&self, id: NodeId) -> Runner {
         let is_agent = match self.store.get(id) {
-            Some(record) => record.body.content.values.is_none(),
-            None => self.author.draft().values.is_none() || self.store.has_agent(),
+            Some(record) => !record.body.content.is_embedded(),
+            None => !self.author.draft().is_embedded() || self.store.has_agent(),
         };
         if is_agent { Runner::Agent } else { Runner::Program }
     }
@@ -196,7 +196,7 @@ fn version_to_save(record: &Record, member: &Member) -> Version {
 fn is_worth_saving(member: &Member, content: &Content) -> bool {
     member.state.liveness != Liveness::Left
         && !member.labels.is_ephemeral()
-        && content.values.is_none()
+        && !content.is_embedded()
 }
 
 /// Returns whether two records differ only in what changes back by itself.
