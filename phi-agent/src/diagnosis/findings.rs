@@ -173,7 +173,7 @@ impl<'a> Bearing<'a> {
             FindingKind::Slow => "slow link",
             FindingKind::Stalling => "stalls",
             FindingKind::Flapping => "flaps",
-            _of_a_later_version => "has a finding",
+            FindingKind::Lost | FindingKind::Unknown(_) => "has a finding",
         })
     }
 }
