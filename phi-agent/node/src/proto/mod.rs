@@ -127,6 +127,7 @@ pub use io::{Change, Event, Input, Majority, NotDrained, Output, Standing};
 pub use node::{Confirmation, Leave, Node};
 pub use state::{Liveness, State};
 pub use stats::{DropReason, Stats};
+pub(crate) use table::Ending;
 pub use table::Member;
 pub use warnings::Suspicion;
 

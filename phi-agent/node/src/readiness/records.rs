@@ -6,13 +6,12 @@ use phi_core::Timestamp;
 
 use super::delay::Delay;
 use super::freshness::Freshness;
-use crate::proto::{LAST_WORDS, Member, Node};
+use crate::proto::{Ending, LAST_WORDS, Member, Node};
 
 /// Returns the rule that keeps the services of `member` from counting as failed, if any does.
 pub(crate) fn delay_of_record(member: &Member, node: &Node, now: Timestamp) -> Option<Delay> {
-    let is_refused = node.records().is_embedded(member.id)
-        && member.has_agent_ended()
-        && !member.has_announced_leave();
+    let is_refused =
+        node.records().is_embedded(member.id) && member.ending() == Some(Ending::Refused);
     if now < failures_count_from(node) {
         Some(Delay::NewMajority)
     } else if member.is_present() && may_be_gone(member, node) {

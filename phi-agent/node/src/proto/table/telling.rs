@@ -9,21 +9,45 @@ use crate::proto::io::{Change, Event};
 use crate::proto::state::{Liveness, State};
 use crate::wire::{Cause, Finding, Presence, Reason, Span};
 
+/// How the process of a member is known to have ended, as opposed to being silent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Ending {
+    /// It has said so itself.
+    Announced,
+    /// Only other members say that it has stopped as planned.
+    Reported,
+    /// Its port refuses datagrams. A firewall can do that for a process that runs.
+    Refused,
+}
+
 impl Member {
-    /// Returns whether its agent is known to have stopped or crashed, as opposed to being silent.
-    pub(crate) fn has_agent_ended(&self) -> bool {
+    /// Returns how its process has ended, if that is known.
+    pub(crate) fn ending(&self) -> Option<Ending> {
         match (self.state.liveness, self.known_cause()) {
-            (Liveness::Left, _) => true,
+            (Liveness::Up, _) | (Liveness::Suspect, None) => None,
+            (Liveness::Away | Liveness::Down | Liveness::Left, _) if self.has_announced_leave() => {
+                Some(Ending::Announced)
+            }
+            (Liveness::Left, _) => Some(Ending::Reported),
             // A missing member is away too, and its cause can arrive later.
-            (Liveness::Away, _) => self.history.has_announced_leave,
-            (_, Some(cause)) if cause.is_missing() => false,
-            (_, Some(cause)) => matches!(cause.reason, Reason::Refused | Reason::DidNotReturn),
+            (Liveness::Away, _) => None,
+            (_, Some(cause)) if cause.is_missing() => None,
+            (_, Some(cause)) => match cause.reason {
+                Reason::Refused => Some(Ending::Refused),
+                Reason::DidNotReturn => Some(Ending::Reported),
+                Reason::Silent | Reason::Deaf => None,
+            },
             // If many agents crash at once, a verdict can arrive without its cause.
             (Liveness::Down, None) => {
-                self.since_verdict.refused_in == Some(self.state.incarnation.start)
+                let is_refused =
+                    self.since_verdict.refused_in == Some(self.state.incarnation.start);
+                is_refused.then_some(Ending::Refused)
             }
-            (Liveness::Up | Liveness::Suspect, None) => false,
         }
+    }
+
+    pub(crate) fn has_agent_ended(&self) -> bool {
+        self.ending().is_some()
     }
 
     /// Returns whether it was not found again after the other agents had restarted.

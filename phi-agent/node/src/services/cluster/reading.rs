@@ -3,7 +3,7 @@
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
-use crate::proto::{CheckResults, Liveness, Member, Node, Standing};
+use crate::proto::{CheckResults, Ending, Liveness, Member, Node, Standing};
 use crate::readiness::{failures_count_from, may_be_gone, unsettled_for};
 use crate::services::failure::{self, Evidence};
 use crate::wire::service::Service;
@@ -121,10 +121,11 @@ impl Host<'_> {
         }
         // Either part of a graceful leave can get lost, or come after the refusals.
         let has_last_record = records.get(member.id).is_some_and(|it| it.body.content.is_last);
-        if member.has_announced_leave() || has_last_record {
+        let ending = member.ending();
+        if ending == Some(Ending::Announced) || has_last_record {
             return Some((Ended, Evidence::Nothing));
         }
-        let is_refused = member.has_agent_ended() && node.config().detection.trusts_refusals();
+        let is_refused = ending.is_some() && node.config().detection.trusts_refusals();
         let is_heard = self.results.as_ref().is_some_and(CheckResults::is_heard);
         let is_settled = unsettled_for(member, now).is_zero();
         (is_refused && !is_heard).then_some((PortClosed, Evidence::Member { is_settled }))

@@ -21,8 +21,7 @@ use super::settling::settles_in;
 use crate::ident::{Name, NodeId};
 use crate::proto::context::Context;
 use crate::proto::state::Liveness;
-use crate::proto::table::{Member, Table};
-use crate::wire::Reason;
+use crate::proto::table::{Ending, Member, Table};
 
 /// Returns whether `member` is gone, and may expire early because it has an heir.
 pub(super) fn expires_early(member: &Member, table: &Table, cx: &Context) -> bool {
@@ -41,7 +40,7 @@ pub(crate) fn is_replaced(member: &Member, table: &Table, is_synced: bool, cx: &
     // could be the other side of a partition.
     let counts = |namesake: &&Member| namesake.state.liveness != Liveness::Left;
     let has_third = table.named(&member.name).take_while(counts).nth(2).is_some();
-    !has_third && has_ended(member, heir, cx)
+    !has_third && has_ended_for_good(member, heir, cx)
 }
 
 /// Returns the members that may have an heir, now that `member` has come or gone.
@@ -77,19 +76,17 @@ fn only_bearer<'a>(name: &Name, table: &'a Table) -> Option<&'a Member> {
 }
 
 /// Returns whether the process of `member` has ended, and is not just restarting.
-fn has_ended(member: &Member, heir: &Member, cx: &Context) -> bool {
-    match member.state.liveness {
+fn has_ended_for_good(member: &Member, heir: &Member, cx: &Context) -> bool {
+    match (member.state.liveness, member.ending()) {
         // The heir may be a twin, and the member may only be restarting its agent.
-        Liveness::Away if member.has_announced_leave() => {
+        (Liveness::Away, Some(Ending::Announced)) => {
             let lasted = member.lasted(cx.now);
             lasted >= settles_in(member, cx) || was_new(heir, lasted, member, cx)
         }
-        Liveness::Down => {
-            let is_refused = member.known_cause().is_some_and(|it| it.reason == Reason::Refused);
-            member.has_announced_leave() || is_refused
-        }
-        // One that has left counts no more, and its last record may still be on its way.
-        Liveness::Up | Liveness::Suspect | Liveness::Away | Liveness::Left => false,
+        (Liveness::Down, Some(Ending::Announced | Ending::Refused)) => true,
+        // Dropping it needs no majority, so the word of others is not enough. One that has left
+        // counts no more, and its last record may still be on its way.
+        _ => false,
     }
 }
 
