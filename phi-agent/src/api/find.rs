@@ -49,7 +49,7 @@ pub(super) fn find_gone<'a>(
 /// Returns a better answer than "no such member" for one from before the start of the agent.
 pub(super) fn explain(problem: Problem, agent: &SelfObservation) -> Problem {
     let Problem::NoSuchMember { name, .. } = &problem else { return problem };
-    let before = agent.not_met.iter().find(|(known, _)| known.is(name));
+    let before = agent.detail.not_met.iter().find(|(known, _)| known.is(name));
     let before = before.map(|(name, addr)| Problem::NotMet { name: name.clone(), addr: *addr });
     before.unwrap_or(problem)
 }

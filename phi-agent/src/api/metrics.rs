@@ -105,13 +105,13 @@ impl Metrics {
             "Suspicion of each other member, from 0 to 10, which is not φ; at most the 256 highest";
         out.gauges("member_suspicion", help, None, series)?;
         let help = "Whether those levels may be wrong: the agent is starting, stalled or cut off";
-        out.gauge("suspicion_stale", help, f64::from(self.figures.seen.node.stale.is_some()))
+        out.gauge("suspicion_stale", help, f64::from(self.figures.seen.node.detail.stale.is_some()))
     }
 
     /// Names the agents whose metrics are missing as planned, so that the rules raise no alert.
     fn write_absences(&self, out: &mut Writer<'_>) -> fmt::Result {
         let own = self.figures.seen.node.as_member(self.figures.seen.as_of);
-        let agents = || self.figures.seen.members.iter().filter(|it| !it.is_embedded);
+        let agents = || self.figures.seen.members.iter().filter(|it| !it.detail.is_embedded);
         let staying = || agents().chain([&own]).filter(|it| it.liveness != Liveness::Left);
         let ips: BTreeSet<_> = staying().map(|it| it.addr.ip()).collect();
         let names: BTreeSet<_> = staying().map(|it| &it.name).collect();
@@ -177,7 +177,7 @@ impl Metrics {
     }
 
     fn write_neighbours(&self, out: &mut Writer<'_>) -> fmt::Result {
-        let observed = || self.figures.seen.members.iter().filter(|member| member.observed);
+        let observed = || self.figures.seen.members.iter().filter(|member| member.detail.observed);
         // Two members can have one name.
         let labels = |it: &MemberObservation| {
             [("member", it.name.to_string()), ("addr", it.addr.to_string())]
@@ -189,7 +189,7 @@ impl Metrics {
         let help =
             "φ of each member that the agent observes; the suspicion is phi_member_suspicion";
         out.gauges("suspicion_level", help, None, phi)?;
-        let rtt = series(|member| member.rtt.map(|rtt| rtt.as_secs_f64()));
+        let rtt = series(|member| member.detail.rtt.map(|rtt| rtt.as_secs_f64()));
         let help = "Round-trip time to each member that the agent observes";
         out.gauges("round_trip", help, Some(&Unit::Seconds), rtt)?;
         let timeout = series(|member| Some(member.patience?.length.as_secs_f64()));
@@ -200,10 +200,14 @@ impl Metrics {
         out.counters(
             "received_heartbeats",
             help,
-            observed().map(|it| (labels(it), it.heartbeats.0)),
+            observed().map(|it| (labels(it), it.detail.heartbeats.0)),
         )?;
         let help = "Heartbeats of each such member that were missing when a later one arrived";
-        out.counters("lost_heartbeats", help, observed().map(|it| (labels(it), it.heartbeats.1)))
+        out.counters(
+            "lost_heartbeats",
+            help,
+            observed().map(|it| (labels(it), it.detail.heartbeats.1)),
+        )
     }
 
     fn write_network(&self, out: &mut Writer<'_>) -> fmt::Result {
@@ -212,7 +216,7 @@ impl Metrics {
         out.counter("received_datagrams", "Datagrams received", stats.datagrams_received)?;
         out.counter("sent_datagrams", "Datagrams sent", stats.datagrams_sent)?;
         out.counter("sent_bytes", "Bytes sent, without UDP and IP headers", stats.bytes_sent)?;
-        out.counter("unsent_datagrams", "Datagrams that could not be sent", node.unsent)?;
+        out.counter("unsent_datagrams", "Datagrams that could not be sent", node.detail.unsent)?;
         let help = "Datagrams answered with \"port unreachable\"";
         out.counter("refused_datagrams", help, stats.refusals)?;
         let help = "How often the agent itself was late by more than half an interval";

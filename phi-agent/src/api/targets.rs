@@ -68,7 +68,7 @@ fn members(seen: &Observation) -> Vec<MemberView> {
 async fn agents(agent: &Control, port: u16, client: Client) -> Result<Vec<Group>, Problem> {
     let seen = agent.observe().await?;
     let members = members(&seen);
-    let embedded = seen.members.iter().filter(|it| it.is_embedded);
+    let embedded = seen.members.iter().filter(|it| it.detail.is_embedded);
     let embedded: BTreeSet<String> = embedded.map(|it| it.id.to_string()).collect();
     let agents = members.iter().filter(|it| !embedded.contains(&it.id));
     let has_agent: BTreeSet<IpAddr> = agents.map(|it| it.addr.ip()).collect();
@@ -95,7 +95,8 @@ async fn instances(agent: &Control, service: &Name, client: Client) -> Result<Ve
     if !snapshot.has_been_current {
         return Err(Problem::NotCaughtUp);
     }
-    let all = snapshot.sorted().into_iter().filter(|it| it.name == *service && !it.local_only);
+    let all =
+        snapshot.sorted().into_iter().filter(|it| it.name == *service && !it.detail.local_only);
     let instances: BTreeMap<_, _> = all.map(|it| (it.id.to_string(), it)).collect();
     let of = |member: &MemberView| {
         let instance = instances.get(&member.id)?;

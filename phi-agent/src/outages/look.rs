@@ -114,7 +114,9 @@ impl Look {
         let ids: BTreeSet<NodeId> = recorded.clone().map(|member| member.id).collect();
 
         let mut states = BTreeMap::new();
-        states.extend(own.not_met.iter().map(|(name, _)| ((name.clone(), None), State::Unknown)));
+        states.extend(
+            own.detail.not_met.iter().map(|(name, _)| ((name.clone(), None), State::Unknown)),
+        );
         for member in recorded {
             let state = of_host(member.liveness, member.cause.as_ref(), member.lasted);
             if !matches!(state, State::Fine) {
@@ -134,10 +136,12 @@ impl Look {
         }
         let is_connected = own.standing == Standing::Connected;
         Self {
-            has_sight: is_connected && own.majority.is_held() && own.stale != Some(Stale::Starting),
+            has_sight: is_connected
+                && own.majority.is_held()
+                && own.detail.stale != Some(Stale::Starting),
             stall: glimpses.stall,
-            patience: myself.usual_patience,
-            settling: myself.usual_patience
+            patience: myself.detail.usual_patience,
+            settling: myself.detail.usual_patience
                 + SETTLING_INTERVALS * own.config.identity.interval.get(),
             own: myself.name.clone(),
             states,
@@ -196,7 +200,7 @@ fn of_service(service: &ServiceObservation, now: Timestamp) -> State {
     }
     State::Out(Trouble {
         age: now - service.since,
-        is_bound: service.since_is_bound,
+        is_bound: service.detail.since_is_bound,
         is_planned: service.maintenance,
         reach: Reach::Unclear,
         // Serde has the spelling of the API.

@@ -164,7 +164,7 @@ impl From<&Event> for EventView {
         };
         match event.change {
             Change::State | Change::Reason => {
-                why = WhyView::of(event.liveness, event.cause.as_ref(), event.unconfirmed);
+                why = WhyView::of(event.liveness, event.cause.as_ref(), event.detail.unconfirmed);
             }
             Change::NameTaken { by } => taken_by = Some(by.to_string()),
             Change::Moved { from } => old_addr = Some(from),
@@ -192,7 +192,7 @@ impl From<&Event> for EventView {
             labels: label_table(&event.labels),
             incarnation: event.incarnation,
             why,
-            expired: event.has_expired,
+            expired: event.detail.has_expired,
             phi: event.phi.and_then(finite),
             mono_ns: MonoNs(event.at),
             taken_by,
@@ -200,7 +200,7 @@ impl From<&Event> for EventView {
             majority,
             stall_s: stall.map(seconds),
             state_age_s: state_age.map(seconds),
-            agent_age_s: event.runs_for.filter(|_| is_up).map(seconds),
+            agent_age_s: event.detail.runs_for.filter(|_| is_up).map(seconds),
             back_within_s: event.back_within.map(seconds),
         }
     }

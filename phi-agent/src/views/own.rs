@@ -219,12 +219,13 @@ impl SelfView {
     pub(crate) fn new(seen: &Observation, receive_drops: Option<u64>) -> Self {
         let node = &seen.node;
         let identity = &node.config.identity;
-        let refused_by = node.refusals.iter().map(|(addr, reason)| {
+        let refused_by = node.detail.refusals.iter().map(|(addr, reason)| {
             let (addr, (detail, advice)) = (*addr, explain_refusal(*reason));
             let (detail, advice) = (detail.to_owned(), advice.to_owned());
             RefusalView { addr, reason: reason.as_str().to_owned(), detail, advice }
         });
-        let not_met = node.not_met.iter().cloned().map(|(name, addr)| NotMetView { name, addr });
+        let not_met =
+            node.detail.not_met.iter().cloned().map(|(name, addr)| NotMetView { name, addr });
         Self {
             as_of_ns: MonoNs(seen.as_of),
             seq: seen.last_event,
@@ -234,7 +235,7 @@ impl SelfView {
             labels: label_table(&identity.labels),
             addr: node.addr.unwrap_or(node.local_addr),
             advertise: identity.advertise,
-            advertise_unreached: node.advertises_wrong_address,
+            advertise_unreached: node.detail.advertises_wrong_address,
             incarnation: identity.incarnation,
             interval_s: seconds(identity.interval.get()),
             observers: node.config.observers.get(),
@@ -243,27 +244,28 @@ impl SelfView {
             patience_s: seconds(node.config.detection.patience(identity.interval)),
             threshold: node.config.detection.threshold(identity.interval).value(),
             standing: Standing::from(node.standing).as_str().to_owned(),
-            standing_since: wall(node.standing_since),
-            standing_age_s: seconds(seen.as_of - node.standing_since),
+            standing_since: wall(node.detail.standing_since),
+            standing_age_s: seconds(seen.as_of - node.detail.standing_since),
             majority: node.majority.into(),
             not_met: not_met.collect(),
-            dependants: node.dependants.clone(),
+            dependants: node.detail.dependants.clone(),
             insecure_plaintext: !node.local_addr.ip().is_loopback()
-                && node.keys.iter().any(|key| !key.id.is_key()),
+                && node.detail.keys.iter().any(|key| !key.id.is_key()),
             pid: std::process::id(),
             version: env!("CARGO_PKG_VERSION").to_owned(),
-            receive_buffer_bytes: node.receive_buffer_bytes,
+            receive_buffer_bytes: node.detail.receive_buffer_bytes,
             receive_drops,
-            unsent: node.unsent,
-            unsaved: node.unsaved.clone(),
+            unsent: node.detail.unsent,
+            unsaved: node.detail.unsaved.clone(),
             outages_gap: None,
-            reload_error: node.reload_error.clone(),
-            needs_restart: node.needs_restart.clone(),
-            timers_late: LatenessView::from(&node.timers_late),
+            reload_error: node.detail.reload_error.clone(),
+            needs_restart: node.detail.needs_restart.clone(),
+            timers_late: LatenessView::from(&node.detail.timers_late),
             refused_by: refused_by.collect(),
-            seeds: node.seeds.iter().map(|seed| SeedView::of(seed, seen.as_of)).collect(),
-            keys: node.keys.iter().map(KeyView::from).collect(),
+            seeds: node.detail.seeds.iter().map(|seed| SeedView::of(seed, seen.as_of)).collect(),
+            keys: node.detail.keys.iter().map(KeyView::from).collect(),
             unknown_keys: node
+                .detail
                 .unknown_keys
                 .iter()
                 .map(|key| UnknownKeyView::new(key, seen.as_of))

@@ -56,8 +56,8 @@ impl PatienceView {
         let length = sight.patience.get();
         // The answer has no field for lapses, and the observer may just have a longer
         // `tolerate-pause`. But all members get the warning that each lapse causes.
-        let was_silent_twice = member.warnings.is_some_and(|warnings| warnings.count >= 2);
-        Self::of(length, sight.stall, length > member.usual_patience && was_silent_twice)
+        let was_silent_twice = member.detail.warnings.is_some_and(|warnings| warnings.count >= 2);
+        Self::of(length, sight.stall, length > member.detail.usual_patience && was_silent_twice)
     }
 
     fn of(length: Duration, stall: Option<Stall>, expects_lapses: bool) -> Self {

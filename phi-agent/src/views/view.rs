@@ -190,9 +190,9 @@ impl MembersView {
             as_of_ns: MonoNs(seen.as_of),
             seq: seen.last_event,
             standing: Standing::from(seen.node.standing).as_str().to_owned(),
-            standing_age_s: seconds(seen.as_of - seen.node.standing_since),
+            standing_age_s: seconds(seen.as_of - seen.node.detail.standing_since),
             majority: seen.node.majority.into(),
-            stale: seen.node.stale.map(|stale| stale.as_str().to_owned()),
+            stale: seen.node.detail.stale.map(|stale| stale.as_str().to_owned()),
             members,
         }
     }
@@ -226,7 +226,7 @@ impl MemberView {
     fn of(member: &MemberObservation, as_of: Timestamp, namesakes: &Namesakes<'_>) -> Self {
         let bearers = namesakes.get(&member.name).filter(|_| member.liveness != Liveness::Left);
         let (same_name, same_name_count) = others(member.id, bearers.map_or(&[], Vec::as_slice));
-        let deadline = member.deadline.filter(|_| member.observed);
+        let deadline = member.detail.deadline.filter(|_| member.detail.observed);
         let until = |deadline: Timestamp| seconds(deadline - as_of) - seconds(as_of - deadline);
         let age = |since: Timestamp| seconds(as_of - since);
         // If a member is away without a word, no host knows when it was lost.
@@ -240,7 +240,7 @@ impl MemberView {
             addr: member.addr,
             state: member.liveness,
             suspicion: member.suspicion.get(),
-            warnings: member.warnings.map(|recent| WarningsView {
+            warnings: member.detail.warnings.map(|recent| WarningsView {
                 count: recent.count,
                 last_time: wall(recent.last_began),
                 last_age_s: age(recent.last_began),
@@ -249,38 +249,38 @@ impl MemberView {
             }),
             since: lasted.map(|lasted| wall_before(as_of, lasted)),
             state_age_s: lasted.map(seconds),
-            since_is_bound: is_known && member.since_is_bound,
-            agent_since: member.runs_for.map(|age| wall_before(as_of, age)),
-            agent_age_s: member.runs_for.map(seconds),
+            since_is_bound: is_known && member.detail.since_is_bound,
+            agent_since: member.detail.runs_for.map(|age| wall_before(as_of, age)),
+            agent_age_s: member.detail.runs_for.map(seconds),
             incarnation: member.incarnation,
-            why: WhyView::of(member.liveness, member.cause.as_ref(), member.unconfirmed),
-            expired: member.has_expired,
+            why: WhyView::of(member.liveness, member.cause.as_ref(), member.detail.unconfirmed),
+            expired: member.detail.has_expired,
             back_within_s: member.back_within.map(seconds),
             back_by: member.back_within.map(|left| wall_after(as_of, left)),
             same_name,
             same_name_count,
-            link_fault: member.fault.map(|fault| LinkFault::from(fault).as_str().to_owned()),
+            link_fault: member.detail.fault.map(|fault| LinkFault::from(fault).as_str().to_owned()),
             labels: label_table(&member.labels),
             values: member.values.iter().map(|(key, value)| (key.into(), value.into())).collect(),
-            embedded: member.is_embedded,
-            single_source: member.rests_on_one_source,
+            embedded: member.detail.is_embedded,
+            single_source: member.detail.rests_on_one_source,
             version: member.version.clone().map(String::from),
-            observed: member.observed,
+            observed: member.detail.observed,
             told_by: Vec::new(),
             // Figures from before would look like those of a member that is dying.
-            phi: member.phi.filter(|_| member.observed).and_then(finite),
-            last_heartbeat_age_s: member.last_heartbeat.filter(|_| member.observed).map(age),
+            phi: member.phi.filter(|_| member.detail.observed).and_then(finite),
+            last_heartbeat_age_s: member.last_heartbeat.filter(|_| member.detail.observed).map(age),
             patience: PatienceView::own(member),
             extended_patience: None,
-            mean_s: seconds(member.mean),
-            std_dev_s: seconds(member.std_dev),
-            samples: member.samples,
+            mean_s: seconds(member.detail.mean),
+            std_dev_s: seconds(member.detail.std_dev),
+            samples: member.detail.samples,
             deadline_ns: deadline.map(MonoNs),
             deadline_in_s: deadline.map(until),
-            lost: member.lost,
-            late: member.late,
-            duplicates: member.duplicates,
-            rtt_s: member.rtt.map(seconds),
+            lost: member.detail.lost,
+            late: member.detail.late,
+            duplicates: member.detail.duplicates,
+            rtt_s: member.detail.rtt.map(seconds),
         }
     }
 
@@ -297,7 +297,7 @@ impl MemberView {
         self.told_by.sort_by(|a, b| a.by.cmp(&b.by));
         let told = self.told_by.iter().map(|testimony| &testimony.patience);
         let quorum = PatienceView::of_quorum(told.chain(&self.patience));
-        let usual_s = seconds(member.usual_patience);
+        let usual_s = seconds(member.detail.usual_patience);
         self.extended_patience = quorum.clone().filter(|quorum| quorum.length_s > usual_s);
         if self.observed || self.is_self {
             return self;
@@ -315,7 +315,8 @@ impl MemberView {
         // Each observer got its own last heartbeat. This agent names the one that it got itself,
         // unless it stopped watching earlier.
         let own = member.last_heartbeat.map(|at| seconds(as_of - at));
-        let latest = self.last_heartbeat_age_s.unwrap_or(f64::MAX) + 2.0 * seconds(member.mean);
+        let latest =
+            self.last_heartbeat_age_s.unwrap_or(f64::MAX) + 2.0 * seconds(member.detail.mean);
         let own = own.filter(|own| *own <= latest);
         self.last_heartbeat_age_s = own.or(self.last_heartbeat_age_s);
         self

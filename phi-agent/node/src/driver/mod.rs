@@ -72,6 +72,7 @@ pub(crate) mod internal {
     pub use super::clients::lateness::Lateness;
     pub use super::clients::listeners::ListenError;
     pub use super::clients::news::News;
+    pub use super::clients::observation::{MemberDetail, SelfDetail};
     pub use super::clients::services::ServiceSnapshot;
     pub use super::control::available::Availability;
     pub use super::control::{Control, Figures};

@@ -26,7 +26,7 @@ use crate::event_log::EventLog;
 use crate::findings::FindingEvent;
 use crate::mailbox::Mailbox;
 use crate::proto::NodeControl as _;
-use crate::proto::{self, Event, Member, Node, SeedState};
+use crate::proto::{self, Event, InternalOutput, Member, Node, SeedState};
 use crate::services::ServiceError;
 use crate::wire::Refusal;
 
@@ -172,27 +172,38 @@ impl Outputs {
                 self.journal.on_member(&event, self.mailbox.is_some());
                 self.news.send(News::Member(event));
             }
-            Output::Refused { by, reason } => {
-                let (what, advice) = explain_refusal(reason);
-                log!(warn, %by, "Another agent refuses this one: {what}; {advice}");
-            }
-            Output::Seed { addr, state: SeedState::Answers } if is_absent_at(addr, node) => {
-                self.seeds.record_absent(addr, now);
-            }
-            Output::Seed { addr, state } => self.seeds.record(addr, state, now),
-            Output::Heard(heard) => self.listeners.report(&heard),
-            Output::Report { by, report } => {
-                if let Some(by) = node.member(by).map(|member| member.name.clone()) {
-                    self.inquiries.answer(report.subject, &Testimony { by, sight: report.sight });
-                }
-            }
             Output::Persist { id, start } => self.state_writer.save_start(id, start),
-            Output::Remember(memory) => self.state_writer.save_memory(&memory, &node.saved_setup()),
             Output::Stopped => {
                 self.journal.flush(now);
                 self.stopped = true;
             }
-            Output::CheckHost(_) | Output::Timeout(_) => {} // the core keeps these
+            Output::Internal(output) => self.on_internal_output(output, node, now),
+            Output::Timeout(_) => {} // the core keeps these
+        }
+    }
+
+    fn on_internal_output(&mut self, output: InternalOutput, node: &Node, now: Timestamp) {
+        match output {
+            InternalOutput::Refused { by, reason } => {
+                let (what, advice) = explain_refusal(reason);
+                log!(warn, %by, "Another agent refuses this one: {what}; {advice}");
+            }
+            InternalOutput::Seed { addr, state: SeedState::Answers }
+                if is_absent_at(addr, node) =>
+            {
+                self.seeds.record_absent(addr, now);
+            }
+            InternalOutput::Seed { addr, state } => self.seeds.record(addr, state, now),
+            InternalOutput::Heard(heard) => self.listeners.report(&heard),
+            InternalOutput::Report { by, report } => {
+                if let Some(by) = node.member(by).map(|member| member.name.clone()) {
+                    self.inquiries.answer(report.subject, &Testimony { by, sight: report.sight });
+                }
+            }
+            InternalOutput::Remember(memory) => {
+                self.state_writer.save_memory(&memory, &node.saved_setup());
+            }
+            InternalOutput::CheckHost(_) => {} // the core keeps these
         }
     }
 

@@ -15,7 +15,7 @@ use super::clients::inquiries::Testimony;
 use super::clients::keys::KeyObservation;
 use super::clients::lateness::Lateness;
 use super::clients::listeners::ListenError;
-use super::clients::observation::{MemberObservation, Observation, SelfObservation};
+use super::clients::observation::{MemberObservation, Observation, SelfDetail, SelfObservation};
 use super::clients::services::ServiceSnapshot;
 use super::network::interfaces;
 use super::network::socket::{Inbox, Socket};
@@ -27,7 +27,7 @@ use super::{clock, system};
 use crate::engine::{Answer, Engine, Input};
 use crate::ident::NodeId;
 use crate::mailbox::Mailbox;
-use crate::proto::{self, Heard, Liveness, Member};
+use crate::proto::{self, Heard, InternalInput, Liveness, Member};
 use crate::seal::Ring;
 use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Beat, Reporter, ServiceError, TakenAs};
@@ -263,7 +263,7 @@ impl Runner {
         let (answers, node) = (self.outputs.inquiries.add(id), self.engine.node());
         // This node may be an observer itself, and is not in its table.
         let others = node.observers(id).iter().filter(|it| node.member(**it).is_some()).count();
-        self.tell_node(proto::Input::Ask(id));
+        self.tell_node(proto::Input::Internal(InternalInput::Ask(id)));
         (others, answers)
     }
 
@@ -280,7 +280,7 @@ impl Runner {
             member.is_observed() || is_down || is_neighbour()
         });
         if let Some(ids) = self.outputs.listeners.take_change() {
-            self.tell_node(proto::Input::Listen(&ids));
+            self.tell_node(proto::Input::Internal(InternalInput::Listen(&ids)));
         }
     }
 
@@ -343,26 +343,32 @@ impl Runner {
             node: SelfObservation {
                 config: node.config().clone(),
                 local_addr: socket.local_addr(),
-                receive_buffer_bytes: socket.receive_buffer_bytes(),
-                unsent: self.outputs.unsent(),
-                unsaved: self.outputs.state_writer.problem(),
-                reload_error: self.reload_error.clone(),
-                needs_restart: self.needs_restart.clone(),
-                advertises_wrong_address: node.advertises_wrong_address(),
-                timers_late: self.lateness.clone(),
                 standing,
-                standing_since,
-                stale: self.engine.readiness(now).for_lists().err(),
                 majority: node.majority(),
-                not_met: node.not_met().map(|it| (it.name.clone(), it.addr)).collect(),
-                dependants: node.dependants().iter().map(|member| member.name.clone()).collect(),
                 addr: interfaces::own_addr(node, socket.local_addr()),
                 started: node.started(),
                 stats: node.stats().clone(),
-                refusals: node.refusals().collect(),
-                seeds: self.outputs.seeds.all(),
-                keys: KeyObservation::all(node, now),
-                unknown_keys: node.unknown_keys().copied().collect(),
+                detail: SelfDetail {
+                    receive_buffer_bytes: socket.receive_buffer_bytes(),
+                    unsent: self.outputs.unsent(),
+                    unsaved: self.outputs.state_writer.problem(),
+                    reload_error: self.reload_error.clone(),
+                    needs_restart: self.needs_restart.clone(),
+                    advertises_wrong_address: node.advertises_wrong_address(),
+                    timers_late: self.lateness.clone(),
+                    standing_since,
+                    stale: self.engine.readiness(now).for_lists().err(),
+                    not_met: node.not_met().map(|it| (it.name.clone(), it.addr)).collect(),
+                    dependants: node
+                        .dependants()
+                        .iter()
+                        .map(|member| member.name.clone())
+                        .collect(),
+                    refusals: node.refusals().collect(),
+                    seeds: self.outputs.seeds.all(),
+                    keys: KeyObservation::all(node, now),
+                    unknown_keys: node.unknown_keys().copied().collect(),
+                },
             },
             members: Vec::new(),
         }

@@ -42,9 +42,6 @@ pub enum Input<'a> {
         /// The first bytes of the datagram, as the ICMP message quotes them. Any bytes are safe.
         quoted: &'a [u8],
     },
-    /// The host at the address of an [`Output::CheckHost`] answers.
-    #[doc(hidden)]
-    HostAnswers(SocketAddr),
     /// The time of the last [`Output::Timeout`] has come. An early call does no harm.
     Timer {
         /// All that arrived before this time was handed in. It is the present time, unless a flood
@@ -59,26 +56,32 @@ pub enum Input<'a> {
         /// means that it leaves for good.
         back_within: Option<Duration>,
     },
-    /// Remove this member, here and everywhere. Ask `Node::may_forget` first. A member that is
-    /// there stays, unless this node is cut off.
-    #[doc(hidden)]
-    Forget(NodeId),
-    /// Ask the observers of this member. An [`Output::Report`] follows for each answer.
-    #[doc(hidden)]
-    Ask(NodeId),
-    /// Report the heartbeats of these members, and of no others, with [`Output::Heard`]. At most
-    /// [`LISTENED_MAX`] members are reported.
-    #[doc(hidden)]
-    Listen(&'a [NodeId]),
     /// Accept these keys from now on, and no others. Seal with the last one. Without this input, a
     /// node sends and accepts plaintext.
     Keys(&'a Ring),
+    /// It promises nothing.
+    #[doc(hidden)]
+    Internal(InternalInput<'a>),
+}
+
+/// An input that only the drivers of this crate have.
+#[derive(Clone, Copy, Debug)]
+#[expect(clippy::exhaustive_enums, reason = "the contract of the drivers")]
+pub enum InternalInput<'a> {
+    /// The host at the address of an [`InternalOutput::CheckHost`] answers.
+    HostAnswers(SocketAddr),
+    /// Remove this member, here and everywhere. Ask `Node::may_forget` first. A member that is
+    /// there stays, unless this node is cut off.
+    Forget(NodeId),
+    /// Ask the observers of this member. An [`InternalOutput::Report`] follows for each answer.
+    Ask(NodeId),
+    /// Report the heartbeats of these members, and of no others, with [`InternalOutput::Heard`]. At
+    /// most [`LISTENED_MAX`] members are reported.
+    Listen(&'a [NodeId]),
     /// Use what an earlier process of this node knew. The node looks for these members for half a
     /// minute, and misses those that do not return.
-    #[doc(hidden)]
     Remembered(&'a Memory),
     /// Forget the members of this name that were known before the last start and never met since.
-    #[doc(hidden)]
     ForgetMissing(&'a str),
 }
 
@@ -93,27 +96,8 @@ pub enum Output {
         /// The datagram, at most 1,200 bytes.
         bytes: Vec<u8>,
     },
-    /// Find out whether the host at this address still answers. The driver tries one TCP connect to
-    /// the same port. Only if the host refuses it, [`Input::HostAnswers`] follows. It is a hint for
-    /// people, so a driver may ignore this.
-    #[doc(hidden)]
-    CheckHost(SocketAddr),
     /// Report a change to the users of the agent.
     Event(Box<Event>),
-    /// A new heartbeat arrived from a member that was named in [`Input::Listen`].
-    #[doc(hidden)]
-    Heard(Heard),
-    /// An observer answered an [`Input::Ask`].
-    #[doc(hidden)]
-    Report {
-        /// The observer.
-        by: NodeId,
-        /// Its answer.
-        report: Report,
-    },
-    /// Keep this for [`Input::Remembered`] after the next start.
-    #[doc(hidden)]
-    Remember(Memory),
     /// Write this to disk, in place of the current state. The cluster remembered a later start than
     /// the state directory did, or another process has the identity in there.
     Persist {
@@ -122,8 +106,36 @@ pub enum Output {
         /// The number of its starts.
         start: u64,
     },
-    /// Another member refuses this node, or has no key in common with it.
+    /// The node has left and will do nothing more.
+    Stopped,
+    /// There is nothing more to do now. Hand in [`Input::Timer`] at this time, or another input
+    /// before.
+    Timeout(Timestamp),
+    /// It promises nothing.
     #[doc(hidden)]
+    Internal(InternalOutput),
+}
+
+/// An output that only the drivers of this crate need. Any other one may ignore it.
+#[derive(Clone, Debug, PartialEq)]
+#[expect(clippy::exhaustive_enums, reason = "the contract of the drivers")]
+pub enum InternalOutput {
+    /// Find out whether the host at this address still answers. The driver tries one TCP connect to
+    /// the same port. Only if the host refuses it, [`InternalInput::HostAnswers`] follows. It is a
+    /// hint for people, so a driver may ignore this.
+    CheckHost(SocketAddr),
+    /// A new heartbeat arrived from a member that was named in [`InternalInput::Listen`].
+    Heard(Heard),
+    /// An observer answered an [`InternalInput::Ask`].
+    Report {
+        /// The observer.
+        by: NodeId,
+        /// Its answer.
+        report: Report,
+    },
+    /// Keep this for [`InternalInput::Remembered`] after the next start.
+    Remember(Memory),
+    /// Another member refuses this node, or has no key in common with it.
     Refused {
         /// Its address.
         by: SocketAddr,
@@ -131,18 +143,12 @@ pub enum Output {
         reason: Refusal,
     },
     /// A seed answers, or does not answer any more. It is for people.
-    #[doc(hidden)]
     Seed {
         /// Its address.
         addr: SocketAddr,
         /// What it does now.
         state: SeedState,
     },
-    /// The node has left and will do nothing more.
-    Stopped,
-    /// There is nothing more to do now. Hand in [`Input::Timer`] at this time, or another input
-    /// before.
-    Timeout(Timestamp),
 }
 
 /// What a seed does with the hellos of a node.
@@ -207,18 +213,24 @@ pub struct Event {
     pub labels: Labels,
     /// How long the member had been gone before the node learned of it.
     pub before: Duration,
-    /// How long its process had been running, if it is there and the node knows.
-    #[doc(hidden)]
-    pub runs_for: Option<Duration>,
     /// Why it is down or suspect, if it is and this node knows.
     pub cause: Option<Cause>,
     /// How much longer it may be away, if it is.
     pub back_within: Option<Duration>,
-    /// Whether it is down but no other member could confirm it.
+    /// What only the `phi` program needs. It promises nothing.
     #[doc(hidden)]
+    pub detail: EventDetail,
+}
+
+/// The diagnostics of an event.
+#[derive(Clone, Copy, Debug, Default, PartialEq)]
+#[non_exhaustive]
+pub struct EventDetail {
+    /// How long its process had been running, if it is there and the node knows.
+    pub runs_for: Option<Duration>,
+    /// Whether it is down but no other member could confirm it.
     pub unconfirmed: bool,
     /// Whether it has been down for so long that it no longer counts against the majority.
-    #[doc(hidden)]
     pub has_expired: bool,
 }
 

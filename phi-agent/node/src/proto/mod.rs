@@ -140,7 +140,10 @@ pub(crate) use context::WaitChange;
 pub(crate) use hosts::reach;
 pub(crate) use hosts::results::{CheckResults, is_uncheckable};
 pub(crate) use hosts::{LAST_WORDS, recheck_spacing};
-pub(crate) use io::{Fault, ForgetError, Heard, LISTENED_MAX, Memory, SEEDS_MAX, SeedState};
+pub(crate) use io::{
+    Fault, ForgetError, Heard, InternalInput, InternalOutput, LISTENED_MAX, Memory, SEEDS_MAX,
+    SeedState,
+};
 #[cfg(feature = "sim")]
 pub(crate) use membership::TOMBSTONES_KEPT;
 pub(crate) use membership::{FORGET_EPHEMERAL, Inventories, Inventory, Setup};
@@ -168,7 +171,8 @@ pub(crate) mod internal {
         Arrivals, CLUSTER_DEFAULT, FORGET_AFTER, MEMBERS_PER_ADDRESS, Places, Safeguard, Safeguards,
     };
     pub use super::io::{
-        Fault, ForgetError, Heard, LISTENED_MAX, Memory, REMEMBERED_MAX, SEEDS_MAX, SeedState,
+        EventDetail, Fault, ForgetError, Heard, InternalInput, InternalOutput, LISTENED_MAX,
+        Memory, REMEMBERED_MAX, SEEDS_MAX, SeedState,
     };
     pub use super::membership::Setup;
     pub use super::membership::forget::EXPIRED_MAX;

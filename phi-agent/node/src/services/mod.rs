@@ -15,7 +15,7 @@ mod local;
 
 pub use crate::wire::service::{SERVICES_MAX, ServiceReason, ServiceState};
 pub use cluster::board::ServiceObservation;
-pub use cluster::board::{Listing, ServiceEvent};
+pub use cluster::board::{Listing, ServiceDetail, ServiceEvent};
 pub use cluster::exclusion::Exclusion;
 #[cfg(feature = "sim")]
 pub(crate) use cluster::reading::services_of;

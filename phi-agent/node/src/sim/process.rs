@@ -18,7 +18,7 @@ use crate::findings::Finding;
 use crate::ident::{Name, NodeId};
 pub(super) use crate::proto::Safeguards;
 use crate::proto::{
-    self, CONFIRMATION_WAIT, Config, Liveness, MembersMax, Memory, Node, Safeguard,
+    self, CONFIRMATION_WAIT, Config, InternalOutput, Liveness, MembersMax, Memory, Node, Safeguard,
 };
 use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Verdict, Who};
@@ -350,7 +350,9 @@ impl Outputs {
                 self.datagrams.push((to, bytes));
             }
             Output::Node(proto::Output::Event(event)) => self.events.push(*event),
-            Output::Node(proto::Output::Remember(memory)) => self.remembered = Some(memory),
+            Output::Node(proto::Output::Internal(InternalOutput::Remember(memory))) => {
+                self.remembered = Some(memory);
+            }
             Output::Node(proto::Output::Persist { id, start }) => {
                 self.persisted = Some((id, start));
             }

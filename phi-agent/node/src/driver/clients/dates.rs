@@ -52,7 +52,7 @@ impl Dates {
 
     /// Corrects a member whose state the agent has `learned` at that time.
     pub(crate) fn correct(&self, member: &mut MemberObservation, learned: Timestamp) {
-        member.since_is_bound = self.stalls.may_have_delayed(learned);
+        member.detail.since_is_bound = self.stalls.may_have_delayed(learned);
         if member.liveness == Liveness::Down {
             member.lasted = member.lasted.max(self.age(member.id, member.incarnation));
         }

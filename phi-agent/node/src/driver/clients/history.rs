@@ -51,6 +51,7 @@ mod tests {
 
     use super::*;
     use crate::ident::{Incarnation, NodeId};
+    use crate::proto::internal::EventDetail;
     use crate::proto::{Change, Liveness};
     use crate::wire::Labels;
 
@@ -67,11 +68,9 @@ mod tests {
             phi: None,
             labels: Labels::default(),
             before: Duration::ZERO,
-            runs_for: None,
             cause: None,
             back_within: None,
-            unconfirmed: false,
-            has_expired: false,
+            detail: EventDetail::default(),
         }
     }
 

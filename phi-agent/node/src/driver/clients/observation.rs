@@ -43,63 +43,56 @@ pub struct SelfObservation {
     pub addr: Option<SocketAddr>,
     /// When its process started.
     pub(crate) started: Timestamp,
-    /// The size of the receive buffer that the kernel granted (bytes).
-    #[doc(hidden)]
-    pub receive_buffer_bytes: usize,
-    /// Datagrams that could not be sent.
-    #[doc(hidden)]
-    pub unsent: u64,
-    /// Why it cannot save its state now, with the directory.
-    #[doc(hidden)]
-    pub unsaved: Option<String>,
-    /// Why the last reload of its settings has failed.
-    #[doc(hidden)]
-    pub reload_error: Option<String>,
-    /// The settings that a reload has found changed, and that take effect only at the next start.
-    #[doc(hidden)]
-    pub needs_restart: Vec<String>,
-    /// Whether no member reaches it at its advertised address, although all reach it at another.
-    #[doc(hidden)]
-    pub advertises_wrong_address: bool,
-    /// How late its timers ran.
-    #[doc(hidden)]
-    pub timers_late: Lateness,
     /// Whether it can reach the others. If not, it accuses no member.
     pub standing: Standing,
-    /// When this standing began.
-    #[doc(hidden)]
-    pub standing_since: Timestamp,
-    /// Why its levels of suspicion may be wrong, if that is so.
-    #[doc(hidden)]
-    pub stale: Option<Stale>,
     /// How many members it sees.
     pub majority: Majority,
-    /// The members from before its start that it has not met since, each with its address.
-    #[doc(hidden)]
-    pub not_met: Vec<(Name, SocketAddr)>,
-    /// The members that the rest of the cluster knows only through it.
-    #[doc(hidden)]
-    pub dependants: Vec<Name>,
     /// Its counters.
     pub stats: Stats,
-    /// The agents that refuse this one, each with its reason.
+    /// What only the `phi` program needs. It promises nothing.
     #[doc(hidden)]
+    pub detail: SelfDetail,
+}
+
+/// The diagnostics of the node itself.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct SelfDetail {
+    /// The size of the receive buffer that the kernel granted (bytes).
+    pub receive_buffer_bytes: usize,
+    /// Datagrams that could not be sent.
+    pub unsent: u64,
+    /// Why it cannot save its state now, with the directory.
+    pub unsaved: Option<String>,
+    /// Why the last reload of its settings has failed.
+    pub reload_error: Option<String>,
+    /// The settings that a reload has found changed, and that take effect only at the next start.
+    pub needs_restart: Vec<String>,
+    /// Whether no member reaches it at its advertised address, although all reach it at another.
+    pub advertises_wrong_address: bool,
+    /// How late its timers ran.
+    pub timers_late: Lateness,
+    /// When this standing began.
+    pub standing_since: Timestamp,
+    /// Why its levels of suspicion may be wrong, if that is so.
+    pub stale: Option<Stale>,
+    /// The members from before its start that it has not met since, each with its address.
+    pub not_met: Vec<(Name, SocketAddr)>,
+    /// The members that the rest of the cluster knows only through it.
+    pub dependants: Vec<Name>,
+    /// The agents that refuse this one, each with its reason.
     pub refusals: Vec<(SocketAddr, Refusal)>,
     /// The seeds from its settings.
-    #[doc(hidden)]
     pub seeds: Vec<SeedObservation>,
     /// Its keys, in order. The last one seals.
-    #[doc(hidden)]
     pub keys: Vec<KeyObservation>,
     /// The last keys that it lacks and that others used.
-    #[doc(hidden)]
     pub unknown_keys: Vec<UnknownKey>,
 }
 
 /// Another member, as this node sees it.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub struct MemberObservation {
     /// Its id.
     pub id: NodeId,
@@ -111,12 +104,6 @@ pub struct MemberObservation {
     pub labels: Labels,
     /// What its program publishes, once the record of its current start has arrived.
     pub values: Values,
-    /// Whether it is a `Cluster` in some program, as far as its last record shows.
-    #[doc(hidden)]
-    pub is_embedded: bool,
-    /// Whether only the word of one other member shows where it is, so that no list has it.
-    #[doc(hidden)]
-    pub rests_on_one_source: bool,
     /// The version of its agent, once its record has arrived.
     pub version: Option<Name>,
     /// Its state.
@@ -125,71 +112,68 @@ pub struct MemberObservation {
     pub incarnation: Incarnation,
     /// How long it has been in this state, as far as this node has heard.
     pub lasted: Duration,
-    /// Whether that state, and any announcement, may be much older, because this node was stalled.
-    #[doc(hidden)]
-    pub since_is_bound: bool,
-    /// How long its process has been running, if it is there and this node knows.
-    #[doc(hidden)]
-    pub runs_for: Option<Duration>,
-    /// Whether this node alone decided that the member is `down`, because no other member could
-    /// confirm it.
-    #[doc(hidden)]
-    pub unconfirmed: bool,
-    /// Whether it has been down for so long that it no longer counts against the majority.
-    #[doc(hidden)]
-    pub has_expired: bool,
     /// Why it is down or suspect, as far as this node knows.
     pub cause: Option<Cause>,
     /// How much longer it may be away, if it is.
     pub back_within: Option<Duration>,
     /// Its level of suspicion at this instant. Every member has one.
     pub suspicion: Suspicion,
-    /// The recent warnings that it was silent, if there were any.
-    #[doc(hidden)]
-    pub warnings: Option<RecentWarnings>,
-    /// Whether this node is one of its observers. If not, the fields below are empty, or date from
-    /// the time when it was.
-    #[doc(hidden)]
-    pub observed: bool,
     /// The raw φ of the link to it at this instant.
     pub phi: Option<Phi>,
     /// How long it may be silent now before that counts.
     pub patience: Option<Patience>,
-    /// How long that is without stalls and lapses, also if this node does not observe it.
-    #[doc(hidden)]
-    pub usual_patience: Duration,
-    /// The fault of the link to this member while the member is alive.
-    #[doc(hidden)]
-    pub fault: Option<Fault>,
-    /// When φ reaches the threshold if no heartbeat arrives.
-    #[doc(hidden)]
-    pub deadline: Option<Timestamp>,
     /// When its last heartbeat arrived.
     pub last_heartbeat: Option<Timestamp>,
-    /// The mean time between its heartbeats.
+    /// What only the `phi` program needs. It promises nothing.
     #[doc(hidden)]
+    pub detail: MemberDetail,
+}
+
+/// The diagnostics of another member.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
+pub struct MemberDetail {
+    /// Whether it is a `Cluster` in some program, as far as its last record shows.
+    pub is_embedded: bool,
+    /// Whether only the word of one other member shows where it is, so that no list has it.
+    pub rests_on_one_source: bool,
+    /// Whether that state, and any announcement, may be much older, because this node was stalled.
+    pub since_is_bound: bool,
+    /// How long its process has been running, if it is there and this node knows.
+    pub runs_for: Option<Duration>,
+    /// Whether this node alone decided that the member is `down`, because no other member could
+    /// confirm it.
+    pub unconfirmed: bool,
+    /// Whether it has been down for so long that it no longer counts against the majority.
+    pub has_expired: bool,
+    /// The recent warnings that it was silent, if there were any.
+    pub warnings: Option<RecentWarnings>,
+    /// Whether this node is one of its observers. If not, the fields below are empty, or date from
+    /// the time when it was.
+    pub observed: bool,
+    /// How long that is without stalls and lapses, also if this node does not observe it.
+    pub usual_patience: Duration,
+    /// The fault of the link to this member while the member is alive.
+    pub fault: Option<Fault>,
+    /// When φ reaches the threshold if no heartbeat arrives.
+    pub deadline: Option<Timestamp>,
+    /// The mean time between its heartbeats.
     pub mean: Duration,
     /// The spread of that time that the model assumes. It is no measurement of the jitter.
-    #[doc(hidden)]
     pub std_dev: Duration,
     /// The number of intervals that both are computed from.
-    #[doc(hidden)]
     pub samples: usize,
     /// Heartbeats that did not arrive while the member was there.
-    #[doc(hidden)]
     pub lost: u64,
     /// Heartbeats that arrived after a newer one.
-    #[doc(hidden)]
     pub late: u64,
     /// Heartbeats that arrived twice.
-    #[doc(hidden)]
     pub duplicates: u64,
     /// Heartbeats that arrived in order, and those that were missing then. Neither ever falls.
-    #[doc(hidden)]
     pub heartbeats: (u64, u64),
     /// The round-trip time of the last heartbeat or probe that the member answered. It is `None`
     /// once the member has not answered for four intervals.
-    #[doc(hidden)]
     pub rtt: Option<Duration>,
 }
 
@@ -200,40 +184,42 @@ impl SelfObservation {
     pub fn as_member(&self, now: Timestamp) -> MemberObservation {
         let identity = &self.config.identity;
         MemberObservation {
-            rests_on_one_source: false,
             id: identity.id,
             name: identity.name.clone(),
             addr: self.addr.unwrap_or(self.local_addr),
             labels: identity.labels.clone(),
             values: Values::default(),
-            is_embedded: false,
             version: env!("CARGO_PKG_VERSION").parse().ok(),
             liveness: Liveness::Up,
             incarnation: identity.incarnation,
             lasted: now - self.started,
-            since_is_bound: false,
-            runs_for: Some(now - self.started),
-            unconfirmed: false,
-            has_expired: false,
             cause: None,
             back_within: None,
             suspicion: Suspicion::NONE,
-            warnings: None,
-            observed: false,
             phi: None,
             patience: None,
-            usual_patience: self.config.detection.patience(identity.interval),
-            fault: None,
-            deadline: None,
             last_heartbeat: None,
-            mean: Duration::ZERO,
-            std_dev: Duration::ZERO,
-            samples: 0,
-            lost: 0,
-            late: 0,
-            duplicates: 0,
-            heartbeats: (0, 0),
-            rtt: None,
+            detail: MemberDetail {
+                rests_on_one_source: false,
+                is_embedded: false,
+                since_is_bound: false,
+                runs_for: Some(now - self.started),
+                unconfirmed: false,
+                has_expired: false,
+                warnings: None,
+                observed: false,
+                usual_patience: self.config.detection.patience(identity.interval),
+                fault: None,
+                deadline: None,
+                mean: Duration::ZERO,
+                std_dev: Duration::ZERO,
+                samples: 0,
+                lost: 0,
+                late: 0,
+                duplicates: 0,
+                heartbeats: (0, 0),
+                rtt: None,
+            },
         }
     }
 }
@@ -271,37 +257,39 @@ impl MemberObservation {
             addr: member.addr,
             labels: member.labels.clone(),
             values: record.and_then(|it| it.values.clone()).unwrap_or_default(),
-            is_embedded: node.records().is_embedded(member.id),
-            rests_on_one_source: member.rests_on_one_source(),
             version: node.records().agent(member.id).cloned(),
             liveness,
             incarnation,
             lasted: member.lasted(now),
-            since_is_bound: false,
-            runs_for: member.runs_for(now),
-            unconfirmed: member.unconfirmed,
-            has_expired: member.has_expired(),
             cause: member.known_cause().cloned(),
             back_within: member.back_within(now),
             suspicion: node.suspicion(member.id, now),
-            warnings: node.recent_warnings(member.id),
-            observed: member.is_observed(),
             phi: member.phi(now),
             patience: node.patience(member),
-            usual_patience: node.config().detection.patience(member.interval),
-            fault: link.and_then(|link| link.fault),
-            deadline: link.map(|link| {
-                link.detector.deadline(node.config().detection.threshold(link.interval))
-            }),
             last_heartbeat: link.and_then(Watch::last_heartbeat),
-            mean: detector.map_or(Duration::ZERO, Detector::mean),
-            std_dev: detector.map_or(Duration::ZERO, Detector::std_dev),
-            samples: detector.map_or(0, Detector::samples),
-            lost: link.map_or(0, |link| link.counts.lost),
-            late: link.map_or(0, |link| link.counts.late),
-            duplicates: link.map_or(0, |link| link.counts.duplicates),
-            heartbeats: link.map_or((0, 0), |link| (link.counts.received, link.counts.skipped)),
-            rtt: node.round_trip(member, now),
+            detail: MemberDetail {
+                is_embedded: node.records().is_embedded(member.id),
+                rests_on_one_source: member.rests_on_one_source(),
+                since_is_bound: false,
+                runs_for: member.runs_for(now),
+                unconfirmed: member.unconfirmed,
+                has_expired: member.has_expired(),
+                warnings: node.recent_warnings(member.id),
+                observed: member.is_observed(),
+                usual_patience: node.config().detection.patience(member.interval),
+                fault: link.and_then(|link| link.fault),
+                deadline: link.map(|link| {
+                    link.detector.deadline(node.config().detection.threshold(link.interval))
+                }),
+                mean: detector.map_or(Duration::ZERO, Detector::mean),
+                std_dev: detector.map_or(Duration::ZERO, Detector::std_dev),
+                samples: detector.map_or(0, Detector::samples),
+                lost: link.map_or(0, |link| link.counts.lost),
+                late: link.map_or(0, |link| link.counts.late),
+                duplicates: link.map_or(0, |link| link.counts.duplicates),
+                heartbeats: link.map_or((0, 0), |link| (link.counts.received, link.counts.skipped)),
+                rtt: node.round_trip(member, now),
+            },
         }
     }
 }

@@ -76,16 +76,16 @@ impl ServiceSnapshot {
     pub fn sorted(&self) -> Vec<ServiceObservation> {
         let mut all: Vec<_> = self.listing.iter().cloned().collect();
         for own in all.iter_mut().filter(|it| it.id == self.own.0) {
-            (own.addr, own.phi) = (self.own.1, self.levels.get(&own.name).copied());
-            own.due_at = self.job_deadlines.get(&own.name).copied();
-            own.job_times = self.job_times.get(&own.name).copied();
+            (own.addr, own.detail.phi) = (self.own.1, self.levels.get(&own.name).copied());
+            own.detail.due_at = self.job_deadlines.get(&own.name).copied();
+            own.detail.job_times = self.job_times.get(&own.name).copied();
             if own.maintenance {
                 // The record gives only an upper bound.
-                own.back_by = self.maintenance_ends.get(&own.name).copied();
+                own.detail.back_by = self.maintenance_ends.get(&own.name).copied();
             }
         }
         for service in &mut all {
-            service.since_is_bound |= self.stalls.may_have_delayed(service.since)
+            service.detail.since_is_bound |= self.stalls.may_have_delayed(service.since)
                 || service.maintenance && self.announced_late.contains(&service.id);
         }
         all.sort_by(|a, b| a.member.cmp(&b.member));

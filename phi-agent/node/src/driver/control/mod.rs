@@ -24,7 +24,7 @@ use super::seeds::seed::Seed;
 use crate::engine::Input;
 use crate::findings::Finding;
 use crate::ident::{Name, NodeId};
-use crate::proto::{self, ForgetError, Heard};
+use crate::proto::{self, ForgetError, Heard, InternalInput};
 use crate::services::{JobTimes, Listing};
 
 /// The longest wait for the observers of a member. Most answer within a round trip.
@@ -89,7 +89,7 @@ impl Control {
     ) -> Result<Result<(), ForgetError>, Stopped> {
         self.ask(move |it| {
             let checked = it.engine.node().may_forget(id, without_majority);
-            checked.map(|()| it.tell_node(proto::Input::Forget(id)))
+            checked.map(|()| it.tell_node(proto::Input::Internal(InternalInput::Forget(id))))
         })
         .await
     }
@@ -190,7 +190,7 @@ impl Control {
     pub async fn forget_missing(&self, name: String) -> Result<bool, Stopped> {
         self.ask(move |it| {
             let before = it.engine.node().majority().known;
-            it.tell_node(proto::Input::ForgetMissing(&name));
+            it.tell_node(proto::Input::Internal(InternalInput::ForgetMissing(&name)));
             it.engine.node().majority().known < before
         })
         .await

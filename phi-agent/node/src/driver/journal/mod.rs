@@ -144,7 +144,7 @@ fn write_member(event: &Event, skipped: Option<u64>, delayed_s: Option<f64>) {
         let observers = cause.map(|cause| cause.observers);
         let silent = cause.filter(|cause| !cause.is_missing()).and_then(|cause| cause.silent);
         let silent_s = silent.map(|span| seconds(span.get()));
-        let confirmed = !event.unconfirmed;
+        let confirmed = !event.detail.unconfirmed;
         log!(warn, %name, %id, %addr, %incarnation, reason, phi, host_answers,
             accused_by, observers, confirmed, silent_s, state_age_s, skipped, delayed_s,
             "Member is down");

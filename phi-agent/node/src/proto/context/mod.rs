@@ -16,7 +16,7 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::config::{Config, Safeguard, SizeLimit};
-use crate::proto::io::{Change, Event, Output, Standing};
+use crate::proto::io::{Change, Event, EventDetail, Output, Standing};
 use crate::proto::leave_token::{first_half, hashed, keyed, session_of};
 use crate::proto::rng::Rng;
 use crate::proto::state::Liveness;
@@ -218,11 +218,13 @@ impl Context {
             phi: None,
             labels: identity.labels.clone(),
             before: Duration::ZERO,
-            runs_for: Some(self.since(self.started)),
             cause: None,
             back_within: None,
-            unconfirmed: false,
-            has_expired: false,
+            detail: EventDetail {
+                runs_for: Some(self.since(self.started)),
+                unconfirmed: false,
+                has_expired: false,
+            },
         }
     }
 

@@ -7,7 +7,7 @@ use std::net::SocketAddr;
 use phi_core::Timestamp;
 
 use crate::ident::{NodeId, SessionId};
-use crate::proto::io::{Event, Heard, LISTENED_MAX, NotDrained, Output};
+use crate::proto::io::{Event, Heard, InternalOutput, LISTENED_MAX, NotDrained, Output};
 use crate::proto::stats::{DropReason, Stats};
 use crate::seal::{Receiver, Ring, Sealer, Unopened};
 use crate::wire::record::Packet;
@@ -158,7 +158,13 @@ impl Outbox {
     pub(crate) fn report_heard(&mut self, id: NodeId, heartbeat: &Heartbeat, arrived: Timestamp) {
         if self.listened.contains(&id) {
             let Heartbeat { number, incarnation, interval, .. } = *heartbeat;
-            self.push(Output::Heard(Heard { id, number, incarnation, interval, arrived }));
+            self.push(Output::Internal(InternalOutput::Heard(Heard {
+                id,
+                number,
+                incarnation,
+                interval,
+                arrived,
+            })));
         }
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 use crate::ident::NodeId;
 use crate::proto::absent::Absent;
 use crate::proto::context::Context;
-use crate::proto::io::{Change, Output};
+use crate::proto::io::{Change, InternalOutput, Output};
 use crate::proto::membership::Membership;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
@@ -38,7 +38,7 @@ pub(crate) fn note_asked(member: &mut MemberMut<'_>, cx: &mut Context) {
         // A firewall between two sites may drop the refusals of a host that lives. The checks run
         // next to the remaining questions, so a host that has died is known no later for them.
         if unrefused > 1 && member.may_check_host() {
-            cx.outbox.push(Output::CheckHost(member.host()));
+            cx.outbox.push(Output::Internal(InternalOutput::CheckHost(member.host())));
         }
         return;
     }

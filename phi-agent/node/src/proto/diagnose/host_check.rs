@@ -9,7 +9,7 @@ use std::net::SocketAddr;
 use super::cause;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
-use crate::proto::io::Output;
+use crate::proto::io::{InternalOutput, Output};
 use crate::proto::membership::Membership;
 use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
@@ -24,7 +24,7 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, cx: &mut Context) {
     let addr = member.host();
     let watch = member.active_watch_mut();
     if watch.is_some_and(|watch| watch.doubt(now).take_host_check()) {
-        cx.outbox.push(Output::CheckHost(addr));
+        cx.outbox.push(Output::Internal(InternalOutput::CheckHost(addr)));
     }
 }
 

@@ -3,7 +3,7 @@
 use super::questions::Questions;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
-use crate::proto::io::Output;
+use crate::proto::io::{InternalOutput, Output};
 use crate::proto::membership::{Membership, verify};
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::State;
@@ -75,6 +75,6 @@ pub(crate) fn on_report(
     if !questions.take(report.subject, from.id, cx.now) {
         return Err(DropReason::Unsolicited);
     }
-    cx.outbox.push(Output::Report { by: from.id, report: *report });
+    cx.outbox.push(Output::Internal(InternalOutput::Report { by: from.id, report: *report }));
     Ok(())
 }

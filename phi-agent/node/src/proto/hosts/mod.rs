@@ -29,7 +29,7 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::context::Context;
-use crate::proto::io::Output;
+use crate::proto::io::{InternalOutput, Output};
 use crate::proto::membership::{Membership, majority};
 use crate::proto::records::{Records, wake};
 use crate::proto::send::{Transport, records as send};
@@ -177,7 +177,7 @@ impl HostChecks {
             draft.asks = self.asks.keys().copied().collect();
         }
         for addr in connects.hosts {
-            net.cx.outbox.push(Output::CheckHost(addr));
+            net.cx.outbox.push(Output::Internal(InternalOutput::CheckHost(addr)));
         }
         self.connects.extend(connects.ports.into_iter().filter(|_| is_witness));
         for id in reached {

@@ -10,7 +10,7 @@ use crate::ident::NodeId;
 use crate::proto::absent;
 use crate::proto::config::MembersMax;
 use crate::proto::context::Context;
-use crate::proto::io::{Memory, Output, REMEMBERED_MAX, Standing};
+use crate::proto::io::{InternalOutput, Memory, Output, REMEMBERED_MAX, Standing};
 use crate::proto::send::{Purpose, Transport, hello};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
@@ -55,7 +55,7 @@ fn setup(members: &Membership, cx: &Context) -> Setup {
     Setup::new(members.seed_names.clone(), cx)
 }
 
-/// Returns the setup to save with the last [`Output::Remember`].
+/// Returns the setup to save with the last [`InternalOutput::Remember`].
 pub(crate) fn saved_setup(members: &Membership, cx: &Context) -> Setup {
     match members.likely_move() {
         Some(likely) => likely.earlier.clone(),
@@ -145,7 +145,7 @@ pub(crate) fn save(members: &mut Membership, cx: &mut Context) {
 
 fn remember(members: Vec<Presence>, table: &Table, cx: &mut Context) {
     let forgotten = table.tombstones().take(TOMBSTONES_KEPT).collect();
-    cx.outbox.push(Output::Remember(Memory { members, forgotten }));
+    cx.outbox.push(Output::Internal(InternalOutput::Remember(Memory { members, forgotten })));
 }
 
 /// Gives the driver only the addresses of the others, because this node leaves for good. Members

@@ -6,6 +6,7 @@ use std::time::Duration;
 use super::test_network::{Net, Process, addr, config, id};
 use crate::ident::Incarnation;
 use crate::proto::NodeControl as _;
+use crate::proto::io::InternalInput;
 use crate::proto::membership::{Membership, refute};
 use crate::proto::records::Records;
 use crate::proto::send::Transport;
@@ -42,7 +43,10 @@ impl Net {
         node.set_earlier_setup(setup);
         self.spawn(number, node, Process::default());
         self.handle(number, Input::Keys(keys));
-        self.handle(number, Input::Remembered(&memory.unwrap_or_default()));
+        self.handle(
+            number,
+            Input::Internal(InternalInput::Remembered(&memory.unwrap_or_default())),
+        );
         self.handle(number, Input::Seeds(seeds));
     }
 

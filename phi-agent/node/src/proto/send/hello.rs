@@ -7,7 +7,7 @@ use super::contacts::{BACKOFF_FIRST, BACKOFF_LOSSY, BACKOFF_MAX, Purpose};
 use super::storm;
 use super::transport::Transport;
 use crate::proto::context::Timer;
-use crate::proto::io::{Output, SEEDS_MAX, SeedState};
+use crate::proto::io::{InternalOutput, Output, SEEDS_MAX, SeedState};
 use crate::proto::state::Liveness;
 use crate::proto::table::Table;
 
@@ -166,6 +166,6 @@ pub(crate) fn report(addr: SocketAddr, table: &Table, net: &mut Transport) {
         if state != SeedState::Answers {
             net.refusals.remove(addr);
         }
-        net.cx.outbox.push(Output::Seed { addr, state });
+        net.cx.outbox.push(Output::Internal(InternalOutput::Seed { addr, state }));
     }
 }

@@ -21,7 +21,7 @@ use crate::ident::{KeyId, NodeId, SessionId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::deadlines::Deadlines;
-use crate::proto::io::{Change, Output, Standing};
+use crate::proto::io::{Change, InternalOutput, Output, Standing};
 use crate::proto::table::{Member, Table};
 use crate::proto::timing::{self, Permille};
 use crate::proto::watch::Watch;
@@ -279,7 +279,7 @@ impl Transport {
     pub(crate) fn on_refused(&mut self, by: SocketAddr, reason: Refusal) {
         self.contacts.on_refused(by);
         if self.refusals.add(by, reason) {
-            self.cx.outbox.push(Output::Refused { by, reason });
+            self.cx.outbox.push(Output::Internal(InternalOutput::Refused { by, reason }));
         }
     }
 

@@ -5,7 +5,7 @@ use phi_core::Timestamp;
 use super::history::{Account, Age};
 use super::member::Member;
 use crate::ident::{Incarnation, NodeId};
-use crate::proto::io::{Change, Event};
+use crate::proto::io::{Change, Event, EventDetail};
 use crate::proto::state::{Liveness, State};
 use crate::wire::{Cause, Finding, Presence, Reason, Span};
 
@@ -24,13 +24,12 @@ impl Member {
     /// Returns how its process has ended, if that is known.
     pub(crate) fn ending(&self) -> Option<Ending> {
         match (self.state.liveness, self.known_cause()) {
-            (Liveness::Up, _) | (Liveness::Suspect, None) => None,
             (Liveness::Away | Liveness::Down | Liveness::Left, _) if self.has_announced_leave() => {
                 Some(Ending::Announced)
             }
             (Liveness::Left, _) => Some(Ending::Reported),
             // A missing member is away too, and its cause can arrive later.
-            (Liveness::Away, _) => None,
+            (Liveness::Up | Liveness::Away, _) | (Liveness::Suspect, None) => None,
             (_, Some(cause)) if cause.is_missing() => None,
             (_, Some(cause)) => match cause.reason {
                 Reason::Refused => Some(Ending::Refused),
@@ -173,11 +172,13 @@ impl Member {
             phi: self.phi(now),
             labels: self.labels.clone(),
             before: self.before,
-            runs_for: self.runs_for(now),
             cause: self.known_cause().cloned(),
             back_within: self.back_within(now),
-            unconfirmed: self.unconfirmed,
-            has_expired: self.has_expired(),
+            detail: EventDetail {
+                runs_for: self.runs_for(now),
+                unconfirmed: self.unconfirmed,
+                has_expired: self.has_expired(),
+            },
         }
     }
 }

@@ -46,47 +46,14 @@ pub struct ServiceObservation {
     pub code: Option<u8>,
     /// When the local agent learned of this state.
     pub since: Timestamp,
-    /// Whether the state may be much older, because the local agent has not seen it begin.
-    #[doc(hidden)]
-    pub since_is_bound: bool,
-    /// False if most neighbours cannot check the host. Its death may leave the service unknown.
-    #[doc(hidden)]
-    pub host_check: bool,
-    /// The raw φ of its heartbeats, if it runs on this host.
-    #[doc(hidden)]
-    pub phi: Option<Phi>,
-    /// When its next heartbeat is overdue, if it is a job on this host.
-    #[doc(hidden)]
-    pub due_at: Option<Timestamp>,
-    /// Its level of suspicion, on any host.
-    #[doc(hidden)]
-    pub suspicion: Suspicion,
     /// Whether there is evidence that the service itself has failed. It is not fenced.
     pub failed: bool,
     /// Whether it or its host is in maintenance. There is no alarm then, even if it is down.
     pub maintenance: bool,
-    /// When that maintenance ends at the latest. Only its own host knows the exact time.
-    #[doc(hidden)]
-    pub back_by: Option<Timestamp>,
     /// What it or its check said last, as one line of plain text, if it is down.
     pub message: Option<String>,
     /// Its TCP port, if it has named one.
     pub port: Option<u16>,
-    /// Whether it listens only on loopback, so that no other host can use it.
-    #[doc(hidden)]
-    pub local_only: bool,
-    /// Whether the settings of its agent declare it.
-    #[doc(hidden)]
-    pub is_declared: bool,
-    /// Whether the server has refused its check. It runs then, and the check may be wrong.
-    #[doc(hidden)]
-    pub refuses_check: bool,
-    /// Whether it runs in the process of its member, which is a `Cluster`.
-    #[doc(hidden)]
-    pub is_embedded: bool,
-    /// Its last success and its deadline, if it is a declared job on this host.
-    #[doc(hidden)]
-    pub job_times: Option<JobTimes>,
     /// The address at which it listens, if that is not its member's.
     other_ip: Option<IpAddr>,
     /// The reason in its record. A doubt about its agent can replace that in `reason`.
@@ -104,6 +71,38 @@ pub struct ServiceObservation {
     pub(super) last_up: Option<Timestamp>,
     /// The start of the agent that wrote its record, and the changes counted since then.
     changes: (u64, u8),
+    /// What only the `phi` program needs. It promises nothing.
+    #[doc(hidden)]
+    pub detail: ServiceDetail,
+}
+
+/// The diagnostics of a service.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
+pub struct ServiceDetail {
+    /// Whether the state may be much older, because the local agent has not seen it begin.
+    pub since_is_bound: bool,
+    /// False if most neighbours cannot check the host. Its death may leave the service unknown.
+    pub host_check: bool,
+    /// The raw φ of its heartbeats, if it runs on this host.
+    pub phi: Option<Phi>,
+    /// When its next heartbeat is overdue, if it is a job on this host.
+    pub due_at: Option<Timestamp>,
+    /// Its level of suspicion, on any host.
+    pub suspicion: Suspicion,
+    /// When that maintenance ends at the latest. Only its own host knows the exact time.
+    pub back_by: Option<Timestamp>,
+    /// Whether it listens only on loopback, so that no other host can use it.
+    pub local_only: bool,
+    /// Whether the settings of its agent declare it.
+    pub is_declared: bool,
+    /// Whether the server has refused its check. It runs then, and the check may be wrong.
+    pub refuses_check: bool,
+    /// Whether it runs in the process of its member, which is a `Cluster`.
+    pub is_embedded: bool,
+    /// Its last success and its deadline, if it is a declared job on this host.
+    pub job_times: Option<JobTimes>,
 }
 
 /// A change of a service. Their numbers are apart from those of the events about members.
@@ -145,11 +144,11 @@ impl Listing {
                 instance.usability.level(host, reserve)
             };
             // Most levels are unchanged, and their lists stay shared.
-            if instances.iter().all(|instance| instance.suspicion == level(instance)) {
+            if instances.iter().all(|instance| instance.detail.suspicion == level(instance)) {
                 continue;
             }
             for instance in Arc::make_mut(instances) {
-                instance.suspicion = level(instance);
+                instance.detail.suspicion = level(instance);
             }
         }
         copy
@@ -256,17 +255,17 @@ impl Board {
             };
             new.usability = old.map_or(Usability::UNSEEN, |old| old.usability).after(seen);
             // The level in an event is about this instance alone.
-            new.suspicion = new.usability.level(node.suspicion(id, now), Reserve::default());
+            new.detail.suspicion = new.usability.level(node.suspicion(id, now), Reserve::default());
             if is_event || is_newly_failed {
                 events.push(self.emit(new.clone(), is_newly_failed, now));
             }
         }
         for old in before.iter().filter(|old| find(&after, &old.name).is_none()) {
             let mut gone = ServiceObservation { since: now, failed: false, ..old.clone() };
-            gone.since_is_bound = false;
+            gone.detail.since_is_bound = false;
             (gone.state, gone.reason) = (ServiceState::Unknown, ServiceReason::Removed);
             (gone.code, gone.message, gone.maintenance) = (None, None, false);
-            (gone.back_by, gone.suspicion) = (None, Suspicion::ABSENT);
+            (gone.detail.back_by, gone.detail.suspicion) = (None, Suspicion::ABSENT);
             let last_up = if old.state == ServiceState::Up { Some(now) } else { old.last_up };
             let instance = Instance { member: old.member.clone(), id, removed_at: now, last_up };
             self.removed.add(&old.name, instance);
@@ -325,14 +324,14 @@ impl ServiceObservation {
     #[must_use]
     #[doc(hidden)]
     pub const fn is_job(&self) -> bool {
-        self.is_declared && self.port.is_none()
+        self.detail.is_declared && self.port.is_none()
     }
 
     /// Returns whether it is down because the process of its embedded member has ended.
     #[must_use]
     #[doc(hidden)]
     pub fn has_process_ended(&self) -> bool {
-        self.is_embedded && self.reason == ServiceReason::PortClosed
+        self.detail.is_embedded && self.reason == ServiceReason::PortClosed
     }
 
     /// Returns whether it needs attention.
@@ -357,7 +356,7 @@ impl ServiceObservation {
 
     /// Returns what decides whether clients on other hosts should use it.
     pub(crate) const fn facts(&self) -> Facts {
-        if self.local_only { Facts::RULED_OUT } else { self.usability.facts }
+        if self.detail.local_only { Facts::RULED_OUT } else { self.usability.facts }
     }
 
     /// Returns its level in a list that has it. Its member has the level `host`.
@@ -371,7 +370,7 @@ impl ServiceObservation {
         let has_stopped =
             matches!(self.written_reason.state(), ServiceState::Down | ServiceState::Ended);
         match self.usability.exclusion() {
-            _ if self.local_only => Exclusion::LocalOnly,
+            _ if self.detail.local_only => Exclusion::LocalOnly,
             _ if self.maintenance => Exclusion::Service(ServiceReason::Maintenance),
             Some(exclusion) => exclusion,
             None if has_stopped => Exclusion::Service(self.written_reason),
@@ -449,17 +448,17 @@ impl ServiceObservation {
         let is_over = has_flapped && !self.is_late_record(old) || self.state.ends_outage();
         self.has_outage_failed = old.has_outage_failed && !is_over;
         if (old.state, old_count) != (self.state, count) {
-            self.since_is_bound = self.may_predate(old);
+            self.detail.since_is_bound = self.may_predate(old);
             return true;
         }
         self.since = old.since;
-        self.since_is_bound = old.since_is_bound;
+        self.detail.since_is_bound = old.detail.since_is_bound;
         if old.failed == self.failed {
             self.failed_since = old.failed_since;
         }
         // A handler that routes to the service must learn of a new address.
-        let has_moved = (old.addr, old.other_ip, old.port, old.local_only)
-            != (self.addr, self.other_ip, self.port, self.local_only);
+        let has_moved = (old.addr, old.other_ip, old.port, old.detail.local_only)
+            != (self.addr, self.other_ip, self.port, self.detail.local_only);
         has_moved
             || old.reason != self.reason
             || old.code != self.code
@@ -489,10 +488,21 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
         record.and_then(|record| record.maintenance_ends(service)).max(host_back_by)
     };
     let observe = |(it, written): (Service, &Service)| ServiceObservation {
+        detail: ServiceDetail {
+            back_by: back_by(&it),
+            suspicion: Suspicion::ABSENT,
+            since_is_bound: true,
+            host_check,
+            is_embedded: records.is_embedded(id),
+            phi: None,
+            due_at: None,
+            job_times: None,
+            local_only: it.place == Place::Loopback,
+            is_declared: it.is_declared,
+            refuses_check: it.refuses_check,
+        },
         written_reason: written.reason,
-        back_by: back_by(&it),
         usability: Usability::UNSEEN,
-        suspicion: Suspicion::ABSENT,
         member: member.clone(),
         id,
         addr,
@@ -501,19 +511,10 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
         reason: it.reason,
         code: (it.code > 0).then_some(it.code),
         since,
-        since_is_bound: true,
-        host_check,
-        is_embedded: records.is_embedded(id),
-        phi: None,
-        due_at: None,
-        job_times: None,
         failed: it.failed == Some(true),
         maintenance: is_away || it.reason == ServiceReason::Maintenance,
         message: Some(it.message).filter(|it| !it.is_empty()),
         port: it.port.map(NonZeroU16::get),
-        local_only: it.place == Place::Loopback,
-        is_declared: it.is_declared,
-        refuses_check: it.refuses_check,
         other_ip: it.place.ip(),
         has_outage_failed: false,
         has_evidence: it.failed.is_some(),

@@ -6,8 +6,8 @@ use super::event_queue::Event;
 use super::{PAIRS_OFTEN_MAX, World};
 use crate::engine::Input;
 use crate::ident::Incarnation;
-use crate::proto::Leave;
 use crate::proto::{self, Confirmation};
+use crate::proto::{InternalInput, Leave};
 use crate::sim::boot::Boot;
 use crate::sim::facts::Phase;
 use crate::sim::fault::KeyChange;
@@ -204,7 +204,10 @@ impl World {
         });
         if let Some(operator) = operator.map(HostId::new) {
             self.truth.turnover += 1;
-            self.tell(operator, Input::Node(proto::Input::Forget(subject)));
+            self.tell(
+                operator,
+                Input::Node(proto::Input::Internal(InternalInput::Forget(subject))),
+            );
         }
     }
 

@@ -9,7 +9,7 @@ use super::Net;
 use super::process::{self, Process};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::NodeControl as _;
-use crate::proto::{Config, Input, Memory, Node};
+use crate::proto::{Config, Input, InternalInput, Memory, Node};
 
 /// The interval of all nodes.
 pub(crate) const INTERVAL: Duration = Duration::from_secs(1);
@@ -126,22 +126,22 @@ impl Net {
 
     /// Gives a node what its last process knew.
     pub(crate) fn remind(&mut self, number: u16, memory: &Memory) {
-        self.handle(number, Input::Remembered(memory));
+        self.handle(number, Input::Internal(InternalInput::Remembered(memory)));
     }
 
     /// Lets a node forget a member that it has not met since its start.
     pub(crate) fn forget_missing(&mut self, number: u16, name: &str) {
-        self.handle(number, Input::ForgetMissing(name));
+        self.handle(number, Input::Internal(InternalInput::ForgetMissing(name)));
     }
 
     /// Lets a node report the heartbeats of these members.
     pub(crate) fn listen(&mut self, number: u16, to: &[NodeId]) {
-        self.handle(number, Input::Listen(to));
+        self.handle(number, Input::Internal(InternalInput::Listen(to)));
     }
 
     /// Lets a node ask the observers of host `subject`.
     pub(crate) fn ask(&mut self, number: u16, subject: u16) {
-        self.handle(number, Input::Ask(id(subject)));
+        self.handle(number, Input::Internal(InternalInput::Ask(id(subject))));
     }
 
     /// Calls the timer of a node now, even if it is not due.

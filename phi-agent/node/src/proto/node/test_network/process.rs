@@ -6,7 +6,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
-use crate::proto::{Event, Heard, Input, Node, Output, SeedState};
+use crate::proto::{Event, Heard, Input, InternalOutput, Node, Output, SeedState};
 use crate::seal::Ring;
 use crate::wire::{Refusal, Report};
 
@@ -63,15 +63,20 @@ impl Process {
     pub(super) fn record(&mut self, output: Output, now: Timestamp) {
         match output {
             Output::Event(event) => self.events.push(*event),
-            Output::Heard(heard) => self.heard.push(heard),
-            Output::Report { by, report } => self.reports.push((by, report)),
-            Output::Seed { addr, state } => self.seeds.push((addr, state)),
-            Output::Refused { by, reason } => self.refusals.push((by, reason)),
+            Output::Internal(InternalOutput::Heard(heard)) => self.heard.push(heard),
+            Output::Internal(InternalOutput::Report { by, report }) => {
+                self.reports.push((by, report));
+            }
+            Output::Internal(InternalOutput::Seed { addr, state }) => {
+                self.seeds.push((addr, state));
+            }
+            Output::Internal(InternalOutput::Refused { by, reason }) => {
+                self.refusals.push((by, reason));
+            }
             Output::Stopped => self.stopped = Some(now),
             Output::Persist { .. } => {} // each test chooses the start itself
             Output::Transmit { .. }
-            | Output::CheckHost(_)
-            | Output::Remember(_)
+            | Output::Internal(InternalOutput::CheckHost(_) | InternalOutput::Remember(_))
             | Output::Timeout(_) => panic!("the network handles {output:?}"),
         }
     }

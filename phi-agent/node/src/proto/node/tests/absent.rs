@@ -6,6 +6,7 @@ use phi_core::Timestamp;
 
 use super::faults::{alarms, down_cause, events_about};
 use super::sealed::ring;
+use crate::proto::io::InternalInput;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Change, Config, ForgetError, Input, Liveness, Standing};
 use crate::wire::{Header, Kind, Reason};
@@ -255,7 +256,7 @@ fn long_joiners_learn_how_long_a_process_runs() {
             assert!(runs_for.abs_diff(age(net.now)) <= 1, "{observer}: {runs_for} s");
         }
         let met = events_about(&net, index, 3, start)[0];
-        let runs_for = met.runs_for.expect("known").as_secs();
+        let runs_for = met.detail.runs_for.expect("known").as_secs();
         assert!(runs_for.abs_diff(age(met.at)) <= 1, "{index}: {met:?}");
     }
 }
@@ -274,7 +275,7 @@ fn long_a_host_that_was_cut_off_forgets_who_was_retired_meanwhile() {
         net.run(5 * SECOND);
         net.power_off(3);
         net.run(10 * SECOND);
-        net.handle(2, Input::Forget(id(3)));
+        net.handle(2, Input::Internal(InternalInput::Forget(id(3))));
         net.run(10 * SECOND);
         net.partition(&[1], &others, false);
         net.run(15 * SECOND);
@@ -294,7 +295,7 @@ fn long_an_order_to_forget_reaches_a_host_that_is_back() {
         net.run(20 * SECOND);
         net.partition(&[4], &[1, 2, 5], true);
         net.run(SECOND / 2);
-        net.handle(1, Input::Forget(id(3)));
+        net.handle(1, Input::Internal(InternalInput::Forget(id(3))));
         net.run(cut_for * SECOND);
         net.partition(&[4], &[1, 2, 5], false);
         net.run(8 * SECOND);
@@ -311,7 +312,7 @@ fn long_a_host_that_is_back_learns_who_is_down() {
         let mut net = Net::cluster(5);
         net.partition(&[4], &[1, 2, 3, 5], true);
         net.run(10 * SECOND);
-        net.handle(4, Input::Forget(id(3)));
+        net.handle(4, Input::Internal(InternalInput::Forget(id(3))));
         net.power_off(3);
         net.run(cut_for * SECOND);
         net.partition(&[4], &[1, 2, 3, 5], false);
@@ -417,7 +418,7 @@ fn long_old_notes_do_not_bring_back_a_forgotten_member() {
     net.power_off(4);
     net.power_off(5);
     net.run(10 * SECOND);
-    net.handle(1, Input::Forget(id(5)));
+    net.handle(1, Input::Internal(InternalInput::Forget(id(5))));
     net.run(SECOND);
     for index in 1..=3 {
         net.upgrade(index, SECOND, &[addr(1), addr(2)]);
@@ -443,7 +444,7 @@ fn long_a_retired_member_is_not_missed_after_a_restart_of_all() {
         net.leave(5);
         net.run(5 * SECOND);
         if is_forgotten {
-            net.handle(1, Input::Forget(id(5)));
+            net.handle(1, Input::Internal(InternalInput::Forget(id(5))));
         }
         net.run(5 * SECOND);
         memories.extend([1, 2, 3].map(|index| net.saved(index)));
@@ -504,7 +505,7 @@ fn a_member_that_left_misses_no_other() {
     net.leave(3);
     net.run(SECOND);
     for gone in [3, 4] {
-        net.handle(1, Input::Forget(id(gone)));
+        net.handle(1, Input::Internal(InternalInput::Forget(id(gone))));
         net.run(SECOND);
     }
     for index in 1..=2 {
@@ -546,7 +547,7 @@ fn the_last_member_can_forget_all_others() {
     let may = |net: &Net, force| net.node(3).may_forget(id(1), force);
     assert_eq!(may(&net, false), Err(ForgetError::NoMajority));
     assert_eq!(may(&net, true), Ok(()));
-    (1..=2).for_each(|index| net.handle(3, Input::Forget(id(index))));
+    (1..=2).for_each(|index| net.handle(3, Input::Internal(InternalInput::Forget(id(index)))));
     net.run(SECOND);
     assert_eq!(net.node(3).members().count(), 0);
     assert!(net.node(3).majority().is_held());
@@ -561,7 +562,7 @@ fn a_wrong_order_of_a_host_that_was_cut_off_does_no_harm() {
     let before = net.now;
     net.partition(&[5], &[1, 2, 3, 4], true);
     net.run(10 * SECOND);
-    net.handle(5, Input::Forget(id(1)));
+    net.handle(5, Input::Internal(InternalInput::Forget(id(1))));
     assert_eq!(net.holds(5, 1), None);
     net.run(SECOND);
     net.partition(&[5], &[1, 2, 3, 4], false);

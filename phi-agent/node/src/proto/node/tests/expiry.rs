@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use crate::ident::NodeId;
+use crate::proto::io::InternalInput;
 use crate::proto::membership::forget::EXPIRED_MAX;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Change, Config, Input, Liveness, Safeguards};
@@ -59,7 +60,7 @@ fn an_expired_host_stays_listed_for_new_and_restarted_agents_and_counts_again_wh
     net.let_expire(4);
     net.assert_expired(&[4], 3);
     let is_expiry =
-        |(number, event): &&(u16, crate::proto::Event)| *number == 1 && event.has_expired;
+        |(number, event): &&(u16, crate::proto::Event)| *number == 1 && event.detail.has_expired;
     let changes: Vec<_> = net.events.iter().filter(is_expiry).map(|(_, it)| it.change).collect();
     assert_eq!(changes, [Change::Reason]);
 
@@ -114,7 +115,7 @@ fn a_member_that_was_off_learns_of_the_expiry_without_waiting_for_it() {
 
 #[test]
 fn an_operator_a_namesake_and_a_shorter_time_each_end_the_listing() {
-    let forget = |net: &mut Net| net.handle(2, Input::Forget(id(4)));
+    let forget = |net: &mut Net| net.handle(2, Input::Internal(InternalInput::Forget(id(4))));
     let namesake = |net: &mut Net| {
         let mut heir = usual(5, 1);
         heir.identity.name = config(4, 1).identity.name;

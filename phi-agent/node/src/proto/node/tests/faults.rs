@@ -7,6 +7,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::Incarnation;
+use crate::proto::io::InternalInput;
 use crate::proto::test_network::{INTERVAL, Net, addr, config, id};
 use crate::proto::{
     Change, Config, Detection, Event, Fault, Input, Liveness, Majority, Memory, Standing,
@@ -184,7 +185,7 @@ fn a_verdict_between_two_members_is_unconfirmed() {
     let after = down_after(&net, 1, 2, died);
     assert!((3.9..=5.6).contains(&after), "silence alone must take longer to decide: {after} s");
     let last = *alarms(&net, 1).last().expect("an alarm");
-    assert_eq!((last.id, last.liveness, last.unconfirmed), (id(2), Liveness::Down, true));
+    assert_eq!((last.id, last.liveness, last.detail.unconfirmed), (id(2), Liveness::Down, true));
     assert_eq!(last.cause.as_ref().map(|cause| cause.reason), Some(Reason::Silent));
     assert!(net.node(1).members().all(|member| member.unconfirmed));
 
@@ -285,7 +286,7 @@ fn a_host_that_answers_just_before_the_verdict_is_part_of_its_cause() {
     });
     net.run(10 * MS);
     assert!(is_decided && net.holds(1, 3) == Some(Liveness::Suspect));
-    net.handle(1, Input::HostAnswers(addr(3)));
+    net.handle(1, Input::Internal(InternalInput::HostAnswers(addr(3))));
     net.run(5 * SECOND);
     let cause = down_cause(&net, 1, 3, begun);
     assert!(cause.host_answers, "{cause:?}");

@@ -5,6 +5,7 @@ use std::time::Duration;
 
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::fixture::presence;
+use crate::proto::io::InternalInput;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Config, Input, Liveness, Standing};
 use crate::seal::Ring;
@@ -183,7 +184,8 @@ fn long_without_tombstones_a_stale_host_costs_only_itself_the_majority() {
             [(4, 4), (4, 4), (4, 4), (4, 10)]
         );
         assert_no_retired_member_has_spread(&net);
-        (4..=9).for_each(|number| net.handle(10, Input::Forget(id(number))));
+        (4..=9)
+            .for_each(|number| net.handle(10, Input::Internal(InternalInput::Forget(id(number)))));
         assert_all_count(&net, (4, 4));
     }
 }
@@ -307,7 +309,7 @@ fn a_host_whose_starts_have_jumped_learns_why_it_is_refused() {
         net.run_ms(250);
         assert_eq!(net.nodes[&4].refusals().next(), Some((addr(1), Refusal::OldIncarnation)));
     }
-    net.handle(1, Input::Forget(id(4)));
+    net.handle(1, Input::Internal(InternalInput::Forget(id(4))));
     net.run_ms(15_000);
     assert_all_count(&net, (4, 4));
     assert_eq!(net.nodes[&4].refusals().count(), 0);
@@ -347,7 +349,7 @@ fn an_invented_start_shuts_no_member_out() {
         members.admit(&invented, invented.addr, Some(id(2)), transport).unwrap();
         while transport.cx.outbox.poll().is_some() {}
         if is_tombstone {
-            net.handle(1, Input::Forget(id(4)));
+            net.handle(1, Input::Internal(InternalInput::Forget(id(4))));
         }
         start(&mut net, 4, 1);
         net.run_ms(10_000);

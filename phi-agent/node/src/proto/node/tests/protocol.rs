@@ -10,6 +10,7 @@ use phi_core::Timestamp;
 use super::faults::{alarms, assert_all_up};
 use super::hostile::{FIRST, send_rumor};
 use crate::ident::Incarnation;
+use crate::proto::io::InternalInput;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{
     Change, Config, DropReason, Event, ForgetError, Input, Liveness, Member, MembersMax, Memory,
@@ -551,7 +552,7 @@ fn a_forgotten_member_returns_only_by_itself() {
     net.kill(2);
     net.run(5 * SECOND);
     assert_eq!(net.node(1).may_forget(id(2), false), Ok(()));
-    net.handle(1, Input::Forget(id(2)));
+    net.handle(1, Input::Internal(InternalInput::Forget(id(2))));
     net.run(SECOND);
     net.start(9, config(9, 1), &[addr(3)]);
     net.run(20 * SECOND);
@@ -573,7 +574,7 @@ fn long_a_living_member_that_was_forgotten_comes_back() {
         let mut net = Net::cluster(5);
         net.partition(&[2], &[1, 3, 4, 5], true);
         net.run(6 * SECOND);
-        net.handle(1, Input::Forget(id(2)));
+        net.handle(1, Input::Internal(InternalInput::Forget(id(2))));
         net.run(8 * SECOND + tenths * SECOND / 10);
         net.partition(&[2], &[1, 3, 4, 5], false);
         net.run(10 * SECOND);
@@ -741,7 +742,7 @@ fn seeds_that_do_not_answer_are_reported() {
     net.kill(2);
     net.run(30 * SECOND);
     assert_eq!(told(&net, 2), [SeedState::Answers]);
-    net.handle(1, Input::Forget(id(2)));
+    net.handle(1, Input::Internal(InternalInput::Forget(id(2))));
     net.run(30 * SECOND);
     assert_eq!(told(&net, 2), [SeedState::Answers, SeedState::Refuses]);
 }

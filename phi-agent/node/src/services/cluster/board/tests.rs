@@ -51,7 +51,7 @@ fn shutdown(last: ServiceReason, is_busy: bool) -> Vec<(ServiceReason, Suspicion
         net.run_ms(100);
         events.extend(board.update(id(1), net.node(2), net.now));
     }
-    events.iter().map(|event| (event.service.reason, event.service.suspicion)).collect()
+    events.iter().map(|event| (event.service.reason, event.service.detail.suspicion)).collect()
 }
 
 #[test]
@@ -75,7 +75,7 @@ fn the_time_of_a_state_is_a_bound_unless_the_reader_has_seen_it_begin() {
         net.run_ms(millis);
         board.update(id(1), net.node(2), net.now);
         let service = board.listing().iter().next().unwrap();
-        (service.state, service.since_is_bound)
+        (service.state, service.detail.since_is_bound)
     };
     net.report(1, Alive);
     assert_eq!(read_after(&mut net, 2_000), (ServiceState::Up, true), "the first sight");
