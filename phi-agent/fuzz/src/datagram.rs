@@ -1,7 +1,7 @@
 //! Random bytes as a datagram: they are rejected, or they can be sent again with the same meaning.
 
 use phi_node::internal::wire::{
-    DATAGRAM_BYTES_MAX, Datagram, EncodeError, HEADER_LEN, Pass, SEAL_BYTES, VERSION,
+    DATAGRAM_BYTES_MAX, Datagram, EncodeError, HEADER_LEN, SEAL_BYTES, SessionToken, VERSION,
 };
 
 /// Kinds below this number are tried: all that exist, and room for new ones.
@@ -27,6 +27,8 @@ fn decode(bytes: &[u8]) {
             assert_eq!(Datagram::decode(&again), Ok(datagram));
         }
         // The encoder leaves room for a seal, and the decoder does not ask for it.
-        Err(EncodeError) => assert!(bytes.len() > DATAGRAM_BYTES_MAX - SEAL_BYTES - Pass::LEN),
+        Err(EncodeError) => {
+            assert!(bytes.len() > DATAGRAM_BYTES_MAX - SEAL_BYTES - SessionToken::LEN)
+        }
     }
 }

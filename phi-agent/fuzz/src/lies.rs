@@ -8,9 +8,10 @@ use arbitrary::Arbitrary;
 use phi_node::ident::{Incarnation, Name, NodeId};
 use phi_node::internal::ident::SessionId;
 use phi_node::internal::wire::{
-    Accusation, Ack, Challenge, Digest, Echo, Farewell, Finding, Gossip, Grounds, Heartbeat, Hello,
-    Identity, Interval, Join, Labels, Leave, LeaveAck, List, Message, Page, Pass, Presence, Probe,
-    Proof, Pull, Query, Refusal, Refused, Relay, Report, Rumor, SentAt, Sight, Span, Welcome,
+    Accusation, Ack, Challenge, Cookie, Digest, Echo, Gossip, Grounds, Heartbeat, Hello, Identity,
+    Interval, Join, Labels, Leave, LeaveAck, LeaveToken, List, Message, Page, Presence, Probe,
+    Pull, Query, Refusal, Refused, Relay, Report, Rumor, SentAt, SessionToken, Sight, Span,
+    Welcome, WireState,
 };
 
 use crate::test_network;
@@ -120,24 +121,31 @@ pub(crate) struct News {
 }
 
 impl Lie {
-    /// Returns the message. `proof` is the last one that its sender got from the receiver.
-    pub(crate) fn message(&self, proof: Proof) -> Message {
+    /// Returns the message. `cookie` is the last one that its sender got from the receiver.
+    pub(crate) fn message(&self, cookie: Cookie) -> Message {
         let (incarnation, subject) = (self.life.get(), self.about.id());
         let accused = self.accused.map(Life::get);
         let (sent, stall) = (SentAt(self.time.span()), self.time.span());
         let rumors = List::first_of(self.news.iter().map(News::rumor));
-        let pass = Pass(self.number.get().to_be_bytes());
+        let session_token = SessionToken(self.number.get().to_be_bytes());
         match self.kind {
             Kind::Hello => Message::Hello(Hello { cluster: cluster(), padding: [0; 16] }),
-            Kind::Challenge => Message::Challenge(Challenge { proof }),
+            Kind::Challenge => Message::Challenge(Challenge { cookie }),
             Kind::Join => {
-                let (challenge, identity) = (Proof([1; 16]), self.identity());
+                let (challenge, identity) = (Cookie([1; 16]), self.identity());
                 let (cluster, runs_for) = (cluster(), self.time.span());
-                Message::Join(Join { proof, challenge, pass, cluster, identity, runs_for })
+                Message::Join(Join {
+                    cookie,
+                    challenge,
+                    session_token,
+                    cluster,
+                    identity,
+                    runs_for,
+                })
             }
             Kind::Welcome => Message::Welcome(Welcome {
-                proof,
-                pass,
+                cookie,
+                session_token,
                 identity: self.identity(),
                 runs_for: self.time.span(),
                 accused,
@@ -151,7 +159,7 @@ impl Lie {
                     2 => Refusal::SameIdentity,
                     _ => Refusal::OldIncarnation,
                 };
-                Message::Refused(Refused { proof, reason, known: accused })
+                Message::Refused(Refused { cookie, reason, known: accused })
             }
             Kind::Heartbeat { interval, hello } => Message::Heartbeat(Heartbeat {
                 incarnation,
@@ -167,7 +175,7 @@ impl Lie {
             }),
             Kind::Leave { returns } => {
                 let back_within = returns.then_some(stall);
-                Message::Leave(Leave { incarnation, back_within, farewell: Farewell([0; 16]) })
+                Message::Leave(Leave { incarnation, back_within, leave_token: LeaveToken([0; 16]) })
             }
             // More variants of `Kind` would change the meaning of every input in the corpus.
             Kind::Relay if accused.is_some() => {
@@ -217,7 +225,7 @@ impl News {
         let (round, age) = (self.number.get(), self.number.span());
         match self.kind % 8 {
             0 => Rumor::Presence(Box::new(self.presence())),
-            1 => Rumor::Found { id, incarnation, finding: self.finding() },
+            1 => Rumor::Found { id, incarnation, wire_state: self.wire_state() },
             2 | 3 => Rumor::Accusation(Accusation {
                 subject: id,
                 incarnation,
@@ -234,7 +242,7 @@ impl News {
             _ => Rumor::Found {
                 id,
                 incarnation,
-                finding: Finding::Away { left: age, farewell: Farewell([0; 16]) },
+                wire_state: WireState::Away { left: age, leave_token: LeaveToken([0; 16]) },
             },
         }
     }
@@ -250,17 +258,17 @@ impl News {
             interval: promised(1_000),
             labels: Labels::default(),
             placed: incarnation,
-            finding: self.finding(),
+            wire_state: self.wire_state(),
             lasted: self.number.span(),
             cause: None,
         }
     }
 
-    const fn finding(&self) -> Finding {
+    const fn wire_state(&self) -> WireState {
         match self.kind / 8 % 3 {
-            0 => Finding::Alive,
-            1 => Finding::Down,
-            _ => Finding::Left { farewell: Farewell([0; 16]) },
+            0 => WireState::Alive,
+            1 => WireState::Down,
+            _ => WireState::Left { leave_token: LeaveToken([0; 16]) },
         }
     }
 }

@@ -10,7 +10,7 @@ use std::time::Duration;
 use arbitrary::Arbitrary;
 use phi_node::internal::ident::SessionId;
 use phi_node::internal::proto::{Config, MembersMax, Memory};
-use phi_node::internal::wire::{Datagram, Envelope, Kind, Message, Pass, Proof, VERSION};
+use phi_node::internal::wire::{Cookie, Datagram, Envelope, Kind, Message, SessionToken, VERSION};
 
 use crate::lies::{HOSTS, Host, Lie, News};
 use crate::test_network::{Net, addr, config, id};
@@ -139,7 +139,7 @@ impl Stage {
     fn cause(&mut self, event: Event) {
         match event {
             Event::Say { from, to, lie, is_unauthenticated } => {
-                let message = lie.message(proof(&self.net, from, to));
+                let message = lie.message(cookie(&self.net, from, to));
                 self.say(from, to, message, is_unauthenticated);
             }
             Event::Babble { from, to, kind, body } => self.babble(from, to, kind, &body),
@@ -182,18 +182,21 @@ impl Stage {
     fn say(&mut self, from: Host, to: Host, message: Message, is_unauthenticated: bool) {
         let known = self.net.sessions.get(&from.addr()).filter(|_| !is_unauthenticated);
         let invented = SessionId::from_bits(from.number().into());
-        let (session, pass) =
+        let (session, session_token) =
             (known.copied().unwrap_or(invented), session_token(&self.net, from, to));
-        if let Ok(bytes) = (Datagram { session, sequence: 1 << 40, pass, message }).encode() {
+        if let Ok(bytes) =
+            (Datagram { session, sequence: 1 << 40, session_token, message }).encode()
+        {
             self.net.deliver(to.number(), from.addr(), &bytes);
         }
     }
 
     fn babble(&mut self, from: Host, to: Host, kind: u8, body: &[u8]) {
         let Some(session) = self.net.sessions.get(&from.addr()) else { return };
-        let (session, pass) = (session.to_bits().to_be_bytes(), session_token(&self.net, from, to));
+        let (session, session_token) =
+            (session.to_bits().to_be_bytes(), session_token(&self.net, from, to));
         let header = &[VERSION, kind, 0, 0, 0, 0][..];
-        let bytes = [header, &session, &[0; 8], body, &pass.0].concat();
+        let bytes = [header, &session, &[0; 8], body, &session_token.0].concat();
         self.net.deliver(to.number(), from.addr(), &bytes);
     }
 
@@ -229,21 +232,21 @@ impl Stage {
 }
 
 /// Returns what the real sender shows this receiver.
-fn session_token(net: &Net, from: Host, to: Host) -> Pass {
+fn session_token(net: &Net, from: Host, to: Host) -> SessionToken {
     net.tokens.get(&(from.addr(), to.addr())).copied().unwrap_or_default()
 }
 
 /// Returns the last cookie that the receiver gave to the sender's address.
-fn proof(net: &Net, from: Host, to: Host) -> Proof {
+fn cookie(net: &Net, from: Host, to: Host) -> Cookie {
     let sent = net.transmissions.iter().rev();
     let mut sent = sent.filter(|(sender, at, _)| (*sender, *at) == (to.addr(), from.addr()));
-    let proof =
+    let cookie =
         sent.find_map(|(_, _, bytes)| match Envelope::parse(bytes).ok()?.message().ok()? {
-            Message::Challenge(challenge) => Some(challenge.proof),
+            Message::Challenge(challenge) => Some(challenge.cookie),
             Message::Join(join) => Some(join.challenge),
             _ => None,
         });
-    proof.unwrap_or(Proof([0; 16]))
+    cookie.unwrap_or(Cookie([0; 16]))
 }
 
 /// Returns the longest datagram of each kind from a cluster. One member cannot reach another, one

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 use std::time::Duration;
 
 use arbitrary::Arbitrary;
-use phi_node::internal::wire::{HEADER_LEN, Labels, Pass};
+use phi_node::internal::wire::{HEADER_LEN, Labels, SessionToken};
 
 use crate::test_network::{Net, addr, config, id};
 
@@ -90,8 +90,8 @@ impl Scene {
     fn deliver(&mut self, which: u8, body: Body) {
         let (from, to, bytes) = &self.real[usize::from(which) % self.real.len()];
         let (header, rest) = bytes.split_at(HEADER_LEN);
-        let (old, pass) = rest.split_at(rest.len() - Pass::LEN);
-        self.net.deliver(*to, *from, &[header, &body.bytes(old), pass].concat());
+        let (old, session_token) = rest.split_at(rest.len() - SessionToken::LEN);
+        self.net.deliver(*to, *from, &[header, &body.bytes(old), session_token].concat());
     }
 
     fn suspects_no_member(&self) -> bool {

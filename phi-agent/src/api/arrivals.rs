@@ -53,12 +53,12 @@ pub enum ArrivalView {
     Other,
 }
 
-/// Returns a response with the heartbeats of `member` from `heard`, for a client with `places`.
+/// Returns a response with the heartbeats of `member` from `heard`, for a client with `quota`.
 pub(super) fn stream(
     member: &MemberObservation,
     observer: &Name,
     heard: mpsc::Receiver<Heard>,
-    places: impl Send + 'static,
+    quota: impl Send + 'static,
 ) -> Response {
     let first = ArrivalView::Listening {
         node: member.name.clone(),
@@ -69,7 +69,7 @@ pub(super) fn stream(
         let heartbeat = heard.recv().await?;
         Some((line(&ArrivalView::from(&heartbeat)), heard))
     });
-    json::stream(line(&first), heartbeats, places)
+    json::stream(line(&first), heartbeats, quota)
 }
 
 impl From<&Heard> for ArrivalView {

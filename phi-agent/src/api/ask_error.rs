@@ -9,7 +9,7 @@ use std::time::Duration;
 use nix::unistd::{Group, geteuid};
 use thiserror::Error;
 
-use super::places::CONNECTIONS_MAX;
+use super::quota::CONNECTIONS_MAX;
 use super::unit;
 
 /// The longest wait for a response. A local agent responds at once, unless it is stuck.

@@ -13,7 +13,7 @@ use tokio::time::Sleep;
 use super::connections::Connections;
 use super::listener::ApiListener;
 use super::peer::Peer;
-use super::places::{Place, Places};
+use super::quota::{ConnectionQuota, ConnectionSlot};
 
 /// How long a client may take to send its request, or to continue reading the response.
 const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
@@ -22,7 +22,7 @@ const CLIENT_TIMEOUT: Duration = Duration::from_secs(5);
 #[derive(Debug)]
 pub(crate) struct Clients {
     listener: UnixListener,
-    places: Places,
+    quota: ConnectionQuota,
     /// Whether the last client could not be accepted. A series of failures is logged once.
     failed: bool,
     /// Removes the file of the socket at the end.
@@ -33,8 +33,8 @@ impl Clients {
     /// Starts to accept clients of `socket` on the current tokio runtime.
     pub(crate) fn of(socket: ApiListener) -> io::Result<Self> {
         let listener = UnixListener::from_std(socket.listener.try_clone()?)?;
-        let places = Places::new(geteuid().as_raw());
-        Ok(Self { listener, places, failed: false, _socket: socket })
+        let quota = ConnectionQuota::new(geteuid().as_raw());
+        Ok(Self { listener, quota, failed: false, _socket: socket })
     }
 
     /// Waits for the next client whose user has a place left, or gets that of an idle connection.
@@ -72,10 +72,10 @@ impl Clients {
             Err(error) if error.kind() == io::ErrorKind::NotConnected => return Ok(None),
             peer => peer?.uid(),
         };
-        let mut place = self.places.take(uid);
+        let mut place = self.quota.take(uid);
         if place.is_none() {
-            open.close_idle(|holder| self.places.competes(uid, *holder)).await;
-            place = self.places.take(uid);
+            open.close_idle(|holder| self.quota.competes(uid, *holder)).await;
+            place = self.quota.take(uid);
         }
         if place.is_none() {
             tracing::debug!(uid, "Closed a connection: this user has too many");
@@ -92,11 +92,11 @@ pub(super) struct Client {
     uid: u32,
     /// Runs until the response begins, and whenever the client does not read.
     timeout: Option<Pin<Box<Sleep>>>,
-    place: Place,
+    place: ConnectionSlot,
 }
 
 impl Client {
-    fn new(stream: UnixStream, uid: u32, place: Place) -> Self {
+    fn new(stream: UnixStream, uid: u32, place: ConnectionSlot) -> Self {
         let timeout = Some(Box::pin(tokio::time::sleep(CLIENT_TIMEOUT)));
         Self { stream, uid, timeout, place }
     }

@@ -7,8 +7,8 @@ use std::sync::Arc;
 
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
 
-use super::places::{RECORDINGS_MAX, SHARED_STREAMS_MAX, STREAMS_MAX, Streams, controls};
 use super::problem::Problem;
+use super::quota::{RECORDINGS_MAX, SHARED_STREAMS_MAX, STREAMS_MAX, Streams, controls};
 
 /// The user of a client.
 #[derive(Clone, Debug)]
@@ -52,11 +52,11 @@ impl Peer {
 
     fn take(
         &self,
-        places: &Arc<Semaphore>,
+        quota: &Arc<Semaphore>,
         most: usize,
         what: &str,
     ) -> Result<OwnedSemaphorePermit, Problem> {
-        Arc::clone(places).try_acquire_owned().map_err(|_all_taken| {
+        Arc::clone(quota).try_acquire_owned().map_err(|_all_taken| {
             Problem::TooManyStreams(format!("user {} already has {most} {what}", self.uid))
         })
     }
@@ -65,12 +65,12 @@ impl Peer {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::api::places::{Place, Places};
+    use crate::api::quota::{ConnectionQuota, ConnectionSlot};
 
     /// Opens streams of `uid` until it gets no more.
-    fn fill(places: &mut Places, uid: u32) -> Vec<(StreamPlace, Place)> {
+    fn fill(quota: &mut ConnectionQuota, uid: u32) -> Vec<(StreamPlace, ConnectionSlot)> {
         let open = || {
-            let place = places.take(uid)?;
+            let place = quota.take(uid)?;
             let peer = Peer { uid, pid: None, streams: place.streams.clone() };
             Some((peer.place_for_stream().ok()?, place))
         };
@@ -79,14 +79,14 @@ mod tests {
 
     #[test]
     fn the_streams_of_many_users_leave_room_for_heartbeats() {
-        let mut places = Places::new(990);
-        let mut streams: Vec<_> = (1_000..1_009).flat_map(|uid| fill(&mut places, uid)).collect();
+        let mut quota = ConnectionQuota::new(990);
+        let mut streams: Vec<_> = (1_000..1_009).flat_map(|uid| fill(&mut quota, uid)).collect();
         assert_eq!(streams.len(), SHARED_STREAMS_MAX);
-        let requests: Vec<_> = std::iter::from_fn(|| places.take(2_000)).collect();
+        let requests: Vec<_> = std::iter::from_fn(|| quota.take(2_000)).collect();
         assert_eq!(requests.len(), 16);
-        assert_eq!([0, 990].map(|uid| fill(&mut places, uid).len()), [STREAMS_MAX; 2]);
+        assert_eq!([0, 990].map(|uid| fill(&mut quota, uid).len()), [STREAMS_MAX; 2]);
         drop((requests, streams.pop()));
-        assert_eq!(fill(&mut places, 2_000).len(), 1, "a stream that ends makes room");
+        assert_eq!(fill(&mut quota, 2_000).len(), 1, "a stream that ends makes room");
     }
 
     /// Goal: root and the agent's user may control the agent. Other users may not.

@@ -32,11 +32,11 @@ pub(super) struct Look {
     /// How long the view needs to settle after a start, a partition or the return of a host.
     pub(super) settling: Duration,
     /// Subjects on other hosts are left out if they are fine, because there can be thousands.
-    pub(super) states: BTreeMap<Subject, State>,
+    pub(super) states: BTreeMap<Subject, SubjectState>,
 }
 
 #[derive(Clone, Debug)]
-pub(super) enum State {
+pub(super) enum SubjectState {
     /// It is up, has ended as planned, or has left.
     Fine,
     /// That begins no outage, and ends none.
@@ -94,7 +94,7 @@ impl Glimpses {
             }
             News::Member(_) | News::Labels(_) | News::Current(_) | _ => return,
         };
-        if let State::Out(trouble) = state {
+        if let SubjectState::Out(trouble) = state {
             self.troubles.entry((id, subject)).or_insert(trouble);
         }
     }
@@ -115,23 +115,26 @@ impl Look {
 
         let mut states = BTreeMap::new();
         states.extend(
-            own.detail.not_met.iter().map(|(name, _)| ((name.clone(), None), State::Unknown)),
+            own.detail
+                .not_met
+                .iter()
+                .map(|(name, _)| ((name.clone(), None), SubjectState::Unknown)),
         );
         for member in recorded {
             let state = of_host(member.liveness, member.cause.as_ref(), member.lasted);
-            if !matches!(state, State::Fine) {
+            if !matches!(state, SubjectState::Fine) {
                 states.insert((member.name.clone(), None), state);
             }
         }
         for service in figures.services.iter().filter(|service| ids.contains(&service.id)) {
             let state = of_service(service, seen.as_of);
-            if service.id == myself.id || !matches!(state, State::Fine) {
+            if service.id == myself.id || !matches!(state, SubjectState::Fine) {
                 states.insert(subject_of(service), state);
             }
         }
         for ((id, subject), trouble) in glimpses.troubles {
-            if ids.contains(&id) && !matches!(states.get(&subject), Some(State::Out(_))) {
-                states.insert(subject, State::Out(trouble));
+            if ids.contains(&id) && !matches!(states.get(&subject), Some(SubjectState::Out(_))) {
+                states.insert(subject, SubjectState::Out(trouble));
             }
         }
         let is_connected = own.standing == Standing::Connected;
@@ -153,15 +156,15 @@ fn subject_of(service: &ServiceObservation) -> Subject {
     (service.member.clone(), Some(service.name.clone()))
 }
 
-fn of_host(liveness: Liveness, cause: Option<&Cause>, lasted: Duration) -> State {
+fn of_host(liveness: Liveness, cause: Option<&Cause>, lasted: Duration) -> SubjectState {
     match liveness {
-        Liveness::Up | Liveness::Left => return State::Fine,
-        Liveness::Suspect => return State::Unknown,
+        Liveness::Up | Liveness::Left => return SubjectState::Fine,
+        Liveness::Suspect => return SubjectState::Unknown,
         Liveness::Away | Liveness::Down => {}
     }
     let Some(why) = WhyView::of(liveness, cause, false) else {
         let (reason, why) = ("away".to_owned(), "its agent had announced a stop".to_owned());
-        return State::Out(Trouble {
+        return SubjectState::Out(Trouble {
             age: lasted,
             is_planned: true,
             reason,
@@ -178,7 +181,7 @@ fn of_host(liveness: Liveness, cause: Option<&Cause>, lasted: Duration) -> State
         // A host that is missing may still run, with only its agent stopped.
         _ => Reach::Unclear,
     };
-    State::Out(Trouble {
+    SubjectState::Out(Trouble {
         age: lasted.saturating_add(silence.map_or_default(Span::get)),
         is_bound: is_missing,
         is_planned: false,
@@ -190,15 +193,15 @@ fn of_host(liveness: Liveness, cause: Option<&Cause>, lasted: Duration) -> State
 
 const MISSING: &str = "missing after other hosts restarted, as after a power cut";
 
-fn of_service(service: &ServiceObservation, now: Timestamp) -> State {
+fn of_service(service: &ServiceObservation, now: Timestamp) -> SubjectState {
     let is_gone = matches!(service.reason, ServiceReason::AgentLeft | ServiceReason::Removed);
     if is_gone || matches!(service.state, ServiceState::Up | ServiceState::Ended) {
-        return State::Fine;
+        return SubjectState::Fine;
     }
     if service.state != ServiceState::Down && service.reason != ServiceReason::Maintenance {
-        return State::Unknown;
+        return SubjectState::Unknown;
     }
-    State::Out(Trouble {
+    SubjectState::Out(Trouble {
         age: now - service.since,
         is_bound: service.detail.since_is_bound,
         is_planned: service.maintenance,

@@ -6,7 +6,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 use phi_node::ident::Name;
 
-use super::look::{Look, Reach, State, Subject, Trouble};
+use super::look::{Look, Reach, Subject, SubjectState, Trouble};
 use super::track::{Moment, Track, merged};
 use super::unseen::Unseen;
 use crate::views::outages::{Row, WallTime};
@@ -65,7 +65,7 @@ impl Recorder {
                 Some(state) if is_settled || subject.0 == look.own => {
                     self.follow(subject, state, look, now);
                 }
-                None if is_settled => self.follow(subject, &State::Fine, look, now),
+                None if is_settled => self.follow(subject, &SubjectState::Fine, look, now),
                 Some(_) | None => {
                     self.outages.get_mut(&subject).into_iter().for_each(Track::lose_sight);
                 }
@@ -175,12 +175,12 @@ impl Recorder {
     }
 
     /// Records the `state` of a subject that the agent can see.
-    fn follow(&mut self, subject: Subject, state: &State, look: &Look, now: Moment) {
+    fn follow(&mut self, subject: Subject, state: &SubjectState, look: &Look, now: Moment) {
         let state = self.beneath_host(&subject, state, look, now);
-        let State::Out(trouble) = state else {
+        let SubjectState::Out(trouble) = state else {
             let Some(track) = self.outages.get_mut(&subject) else { return };
             track.go_on(now);
-            self.has_news |= matches!(state, State::Fine) && track.end(now);
+            self.has_news |= matches!(state, SubjectState::Fine) && track.end(now);
             return;
         };
         let piece = self.new_piece(&subject, trouble, look, now);
@@ -208,16 +208,18 @@ impl Recorder {
     fn beneath_host<'a>(
         &mut self,
         subject: &Subject,
-        state: &'a State,
+        state: &'a SubjectState,
         look: &Look,
         now: Moment,
-    ) -> &'a State {
+    ) -> &'a SubjectState {
         let (host, Some(service)) = subject else { return state };
         let has_own_row = self.outages.get_mut(subject).and_then(Track::ongoing).is_some();
         let host_state = look.states.get(&(host.clone(), None));
         let is_lost = match (state, host_state) {
-            (State::Unknown, Some(State::Out(host))) => host.reach == Reach::WholeHost,
-            (state, _) => matches!(state, State::Out(_)),
+            (SubjectState::Unknown, Some(SubjectState::Out(host))) => {
+                host.reach == Reach::WholeHost
+            }
+            (state, _) => matches!(state, SubjectState::Out(_)),
         };
         if let Some(track) = self.outages.get_mut(&(host.clone(), None))
             && let Some(row) = track.pieces.last_mut()
@@ -229,11 +231,15 @@ impl Recorder {
             // The services of a host need a moment longer than its agent.
             let is_current = row.ongoing || now.wall < row.until + look.settling;
             if is_lost && is_current && row.services.contains(service) {
-                return &State::Unknown;
+                return &SubjectState::Unknown;
             }
         }
         // A service has not recovered just because an agent that is not there lists none.
-        if host_state.is_some() && matches!(state, State::Fine) { &State::Unknown } else { state }
+        if host_state.is_some() && matches!(state, SubjectState::Fine) {
+            &SubjectState::Unknown
+        } else {
+            state
+        }
     }
 
     fn last_piece_of(&mut self, host: &Name) -> Option<&mut Row> {

@@ -20,12 +20,12 @@ const INTERFACE_BYTES_MAX: usize = 15;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Bind {
-    place: Place,
+    place: BindTarget,
     port: u16,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-enum Place {
+enum BindTarget {
     /// With the scope of an IPv6 address. Its port is not used.
     Addr(SocketAddr),
     Network {
@@ -41,17 +41,17 @@ impl Bind {
     #[must_use]
     pub fn addr(&self, here: &[LocalAddr]) -> Option<SocketAddr> {
         let ip = match &self.place {
-            Place::Addr(addr) => {
+            BindTarget::Addr(addr) => {
                 let mut addr = *addr;
                 addr.set_port(self.port);
                 return Some(addr);
             }
-            Place::Network { ip, prefix } => {
+            BindTarget::Network { ip, prefix } => {
                 let is_usable = |other: &IpAddr| ip.is_loopback() || !other.is_loopback();
                 let mut ips = here.iter().map(|addr| addr.ip).filter(is_usable);
                 ips.find(|other| is_in_network(*other, *ip, *prefix))?
             }
-            Place::Interface(name) => {
+            BindTarget::Interface(name) => {
                 let own = here.iter().filter(|addr| addr.interface == *name).map(|addr| addr.ip);
                 let is_link_local =
                     |ip: &IpAddr| matches!(ip, IpAddr::V6(ip) if ip.is_unicast_link_local());
@@ -73,13 +73,13 @@ impl Bind {
 
     /// Returns whether this names an interface that does not exist.
     pub(crate) fn lacks_interface(&self) -> bool {
-        matches!(&self.place, Place::Interface(name) if if_nametoindex(name.as_str()).is_err())
+        matches!(&self.place, BindTarget::Interface(name) if if_nametoindex(name.as_str()).is_err())
     }
 
     /// Returns whether this is an address, so that it means the same on every host.
     #[must_use]
     pub const fn is_addr(&self) -> bool {
-        matches!(self.place, Place::Addr(_))
+        matches!(self.place, BindTarget::Addr(_))
     }
 }
 
@@ -95,7 +95,7 @@ fn is_in_network(ip: IpAddr, network: IpAddr, prefix: u8) -> bool {
 
 impl From<SocketAddr> for Bind {
     fn from(addr: SocketAddr) -> Self {
-        Self { place: Place::Addr(addr), port: addr.port() }
+        Self { place: BindTarget::Addr(addr), port: addr.port() }
     }
 }
 
@@ -138,29 +138,33 @@ fn split_port(text: &str) -> Option<(&str, u16)> {
     Some((place, port.map_or(Some(PORT_DEFAULT), |port| port.parse().ok())?))
 }
 
-fn network(ip: &str, prefix: &str) -> Option<Place> {
+fn network(ip: &str, prefix: &str) -> Option<BindTarget> {
     let (ip, prefix): (IpAddr, u8) = (ip.parse().ok()?, prefix.parse().ok()?);
-    (prefix <= if ip.is_ipv4() { 32 } else { 128 }).then_some(Place::Network { ip, prefix })
+    (prefix <= if ip.is_ipv4() { 32 } else { 128 }).then_some(BindTarget::Network { ip, prefix })
 }
 
-fn interface(name: &str) -> Option<Place> {
+fn interface(name: &str) -> Option<BindTarget> {
     let legal = |c: char| c.is_ascii_graphic() && !"/:[]".contains(c);
     let is_legal = (1..=INTERFACE_BYTES_MAX).contains(&name.len()) && name.chars().all(legal);
     // The agent waits for an interface that is missing. It must not wait for `7001` or `10.0.0`.
     let is_plausible = name.contains(char::is_alphabetic) || if_nametoindex(name).is_ok();
-    (is_legal && is_plausible).then(|| Place::Interface(name.to_owned()))
+    (is_legal && is_plausible).then(|| BindTarget::Interface(name.to_owned()))
 }
 
 impl fmt::Display for Bind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let port = self.port;
         match &self.place {
-            Place::Addr(addr) => addr.fmt(f),
-            Place::Network { ip, prefix } if port == PORT_DEFAULT => write!(f, "{ip}/{prefix}"),
-            Place::Network { ip: IpAddr::V6(ip), prefix } => write!(f, "[{ip}/{prefix}]:{port}"),
-            Place::Network { ip, prefix } => write!(f, "{ip}/{prefix}:{port}"),
-            Place::Interface(name) if port == PORT_DEFAULT => f.write_str(name),
-            Place::Interface(name) => write!(f, "{name}:{port}"),
+            BindTarget::Addr(addr) => addr.fmt(f),
+            BindTarget::Network { ip, prefix } if port == PORT_DEFAULT => {
+                write!(f, "{ip}/{prefix}")
+            }
+            BindTarget::Network { ip: IpAddr::V6(ip), prefix } => {
+                write!(f, "[{ip}/{prefix}]:{port}")
+            }
+            BindTarget::Network { ip, prefix } => write!(f, "{ip}/{prefix}:{port}"),
+            BindTarget::Interface(name) if port == PORT_DEFAULT => f.write_str(name),
+            BindTarget::Interface(name) => write!(f, "{name}:{port}"),
         }
     }
 }

@@ -55,7 +55,7 @@ pub enum ReadError {
 
 /// The places of all keys in a config file.
 #[derive(Clone, Debug, Default)]
-pub(super) struct Places {
+pub(super) struct KeyPositions {
     path: PathBuf,
     /// Line and column of each key, both from 1.
     keys: BTreeMap<String, (usize, usize)>,
@@ -69,7 +69,7 @@ pub(super) struct Places {
     skipped: Vec<PathBuf>,
 }
 
-impl Places {
+impl KeyPositions {
     /// Returns the file, and the line and column of `key` in it.
     pub(super) fn of(&self, key: &str) -> Option<(&Path, (usize, usize))> {
         let own = self.keys.get(key).map(|place| (self.path.as_path(), *place));
@@ -103,7 +103,7 @@ impl Places {
 
 /// Returns the settings of the file at `path` and of the directory `services.d` next to it, and the
 /// places of their keys.
-pub(super) fn read(path: &Path) -> Result<(Layer, Places), ReadError> {
+pub(super) fn read(path: &Path) -> Result<(Layer, KeyPositions), ReadError> {
     let (mut layer, mut places) = read_one(path)?;
     add_dir(path, &mut layer, &mut places)?;
     Ok((layer, places))
@@ -113,7 +113,7 @@ pub(super) fn read(path: &Path) -> Result<(Layer, Places), ReadError> {
 pub(super) fn add_dir(
     path: &Path,
     layer: &mut Layer,
-    places: &mut Places,
+    places: &mut KeyPositions,
 ) -> Result<(), ReadError> {
     let dir = services_dir::next_to(path);
     let files = services_dir::files(&dir);
@@ -157,7 +157,7 @@ pub(super) fn add_dir(
     Ok(())
 }
 
-fn read_one(path: &Path) -> Result<(Layer, Places), ReadError> {
+fn read_one(path: &Path) -> Result<(Layer, KeyPositions), ReadError> {
     let (text, is_lossy) = read_text(path)?;
     let illegal = |(line, column), message| ReadError::Illegal {
         path: path.to_owned(),
@@ -217,7 +217,14 @@ fn read_one(path: &Path) -> Result<(Layer, Places), ReadError> {
     let exposed = (has_secrets && is_public(path)).then(|| path.to_owned()).into_iter().collect();
     Ok((
         layer,
-        Places { path: path.to_owned(), keys, misplaced, services, exposed, skipped: Vec::new() },
+        KeyPositions {
+            path: path.to_owned(),
+            keys,
+            misplaced,
+            services,
+            exposed,
+            skipped: Vec::new(),
+        },
     ))
 }
 

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use phi_node::internal::proto::Profile;
 use thiserror::Error;
 
-use super::config_file::{self, Places};
+use super::config_file::{self, KeyPositions};
 use super::{
     EnvError, Layer, ReadError, Settings, SettingsError, Surroundings, environment, keys, warnings,
 };
@@ -21,7 +21,7 @@ pub struct Sources {
     flags: Layer,
     env: Layer,
     file: Layer,
-    places: Places,
+    places: KeyPositions,
 }
 
 /// The origin of a value.

@@ -52,7 +52,7 @@ impl PatienceView {
     }
 
     /// Describes the patience of another observer with `member`.
-    fn told(sight: &Sight, member: &MemberObservation) -> Self {
+    fn reported(sight: &Sight, member: &MemberObservation) -> Self {
         let length = sight.patience.get();
         // The answer has no field for lapses, and the observer may just have a longer
         // `tolerate-pause`. But all members get the warning that each lapse causes.
@@ -91,7 +91,7 @@ impl TestimonyView {
             by: by.clone(),
             phi: sight.phi.and_then(Level::get).and_then(finite),
             last_heartbeat_age_s: sight.last_heartbeat.map(|age| seconds(age.get())),
-            patience: PatienceView::told(sight, member),
+            patience: PatienceView::reported(sight, member),
         }
     }
 }

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use super::leave_token::is_own_word;
 use super::state::Liveness;
-use crate::wire::{Cause, Farewell, Finding, Presence, Span};
+use crate::wire::{Cause, LeaveToken, Presence, Span, WireState};
 
 /// In which way a member is not present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -45,11 +45,11 @@ impl Absent {
     /// Decodes an entry that an earlier process has saved. The result is `Remembered`, `Expired`,
     /// `Left` or `Parted`.
     pub(crate) fn on_disk(saved: &Presence) -> Self {
-        match saved.finding {
-            Finding::Left { .. } if is_own_word(saved.finding, saved.session) => Self::Left,
-            Finding::Left { .. } => Self::Parted,
-            Finding::Down if saved.has_expired() => Self::Expired,
-            Finding::Alive | Finding::Away { .. } | Finding::Down => Self::Remembered,
+        match saved.wire_state {
+            WireState::Left { .. } if is_own_word(saved.wire_state, saved.session) => Self::Left,
+            WireState::Left { .. } => Self::Parted,
+            WireState::Down if saved.has_expired() => Self::Expired,
+            WireState::Alive | WireState::Away { .. } | WireState::Down => Self::Remembered,
         }
     }
 
@@ -60,7 +60,7 @@ impl Absent {
 
 /// Encodes [`Absent::Parted`]: the member has left, but without its leave token.
 pub(crate) fn encode_parted(member: Presence) -> Presence {
-    Presence { finding: Finding::Left { farewell: Farewell::default() }, ..member }
+    Presence { wire_state: WireState::Left { leave_token: LeaveToken::default() }, ..member }
 }
 
 /// Encodes [`Absent::Missing`]: the member is away, and its cause has a time of silence. It must be
@@ -72,7 +72,10 @@ pub(crate) fn encode_missing(
 ) -> Presence {
     let cause = Cause::did_not_return(member.id, member.incarnation);
     Presence {
-        finding: Finding::Away { left: Span::of(back_within), farewell: Farewell::default() },
+        wire_state: WireState::Away {
+            left: Span::of(back_within),
+            leave_token: LeaveToken::default(),
+        },
         lasted: Span::default(),
         cause: Some(Cause { silent: Some(Span::of(silent_for)), ..cause }),
         ..member
@@ -87,9 +90,9 @@ mod tests {
 
     #[test]
     fn only_its_leave_token_shows_that_a_saved_member_has_left() {
-        let farewell = Farewell([7; 16]);
-        let up = Presence { session: session_of(farewell), ..member(1, 1) };
-        let left = Presence { finding: Finding::Left { farewell }, ..up.clone() };
+        let leave_token = LeaveToken([7; 16]);
+        let up = Presence { session: session_of(leave_token), ..member(1, 1) };
+        let left = Presence { wire_state: WireState::Left { leave_token }, ..up.clone() };
         assert_eq!(Absent::on_disk(&left), Absent::Left);
         assert_eq!(Absent::on_disk(&up), Absent::Remembered);
         assert_eq!(Absent::on_disk(&encode_parted(up)), Absent::Parted);
@@ -97,7 +100,7 @@ mod tests {
 
     #[test]
     fn a_mark_of_expiry_holds_only_for_the_absence_in_which_it_was_made() {
-        let expired = Presence { finding: Finding::Down, ..member(1, 1) }.into_expired();
+        let expired = Presence { wire_state: WireState::Down, ..member(1, 1) }.into_expired();
         assert_eq!(Absent::on_disk(&expired), Absent::Expired);
         assert!(!expired.is_single_source());
         assert_eq!(expired.placed_unless_expired(), member(1, 1).placed);

@@ -11,7 +11,7 @@ use super::membership::Membership;
 use super::send::Transport;
 use super::table::{Sender, SessionTokens};
 use crate::ident::{Incarnation, NodeId};
-use crate::wire::{self, Datagram, Message, Pass, Presence};
+use crate::wire::{self, Datagram, Message, Presence, SessionToken};
 
 pub(super) const NOW: Timestamp = Timestamp::from_nanos(1 << 40);
 pub(super) const FIRST: Incarnation = Incarnation::of_start(1);
@@ -54,7 +54,11 @@ pub(super) fn layers_with_met(count: u16, met: usize) -> (Membership, Transport)
 }
 
 pub(super) fn meet(id: NodeId, members: &mut Membership) {
-    members.meet(id, SessionTokens { shown: Pass::default(), expected: Pass::default() }, NOW);
+    members.meet(
+        id,
+        SessionTokens { shown: SessionToken::default(), expected: SessionToken::default() },
+        NOW,
+    );
 }
 
 /// Takes all outputs. Returns the messages and the events.

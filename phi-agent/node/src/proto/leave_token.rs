@@ -4,33 +4,33 @@ use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest as _, Sha256};
 
 use crate::ident::SessionId;
-use crate::wire::{Farewell, Finding};
+use crate::wire::{LeaveToken, WireState};
 
-/// Returns the session that ends with `farewell`.
+/// Returns the session that ends with `leave_token`.
 ///
 /// ```text
 /// left: token        away: hash(token)        session: hash(hash(token))
 /// ```
 ///
 /// So a member that is away can still leave, and no other one can say that it has left.
-pub(crate) fn session_of(farewell: Farewell) -> SessionId {
-    let Farewell(bytes) = hashed(hashed(farewell));
+pub(crate) fn session_of(leave_token: LeaveToken) -> SessionId {
+    let LeaveToken(bytes) = hashed(hashed(leave_token));
     SessionId::from_bits(u128::from_be_bytes(bytes))
 }
 
 /// Returns what a member reveals if it will be back.
-pub(crate) fn hashed(Farewell(bytes): Farewell) -> Farewell {
-    Farewell(first_half(&Sha256::digest(bytes).into()))
+pub(crate) fn hashed(LeaveToken(bytes): LeaveToken) -> LeaveToken {
+    LeaveToken(first_half(&Sha256::digest(bytes).into()))
 }
 
-/// Returns whether only the process with this session can have said `finding` about itself. What
+/// Returns whether only the process with this session can have said `wire_state` about itself. What
 /// others may find out is not checked.
-pub(crate) fn is_own_word(finding: Finding, session: SessionId) -> bool {
-    match finding {
-        Finding::Alive | Finding::Down => true,
-        Finding::Left { farewell } => session_of(farewell) == session,
-        Finding::Away { farewell, .. } => {
-            let Farewell(bytes) = hashed(farewell);
+pub(crate) fn is_own_word(wire_state: WireState, session: SessionId) -> bool {
+    match wire_state {
+        WireState::Alive | WireState::Down => true,
+        WireState::Left { leave_token } => session_of(leave_token) == session,
+        WireState::Away { leave_token, .. } => {
+            let LeaveToken(bytes) = hashed(leave_token);
             SessionId::from_bits(u128::from_be_bytes(bytes)) == session
         }
     }
@@ -62,12 +62,12 @@ mod tests {
     /// Goal: who knows that a member is away cannot say that it has left.
     #[test]
     fn each_graceful_leave_has_its_own_leave_token() {
-        let (farewell, left) = (Farewell([7; 16]), Span::default());
-        let session = session_of(farewell);
-        let away = hashed(farewell);
-        assert!(is_own_word(Finding::Left { farewell }, session));
-        assert!(is_own_word(Finding::Away { left, farewell: away }, session));
-        assert!(!is_own_word(Finding::Left { farewell: away }, session));
-        assert!(!is_own_word(Finding::Left { farewell }, SessionId::from_bits(7)));
+        let (leave_token, left) = (LeaveToken([7; 16]), Span::default());
+        let session = session_of(leave_token);
+        let away = hashed(leave_token);
+        assert!(is_own_word(WireState::Left { leave_token }, session));
+        assert!(is_own_word(WireState::Away { left, leave_token: away }, session));
+        assert!(!is_own_word(WireState::Left { leave_token: away }, session));
+        assert!(!is_own_word(WireState::Left { leave_token }, SessionId::from_bits(7)));
     }
 }

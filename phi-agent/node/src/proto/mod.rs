@@ -168,7 +168,8 @@ pub(crate) use watch::Watch;
 /// The part of [`crate::internal`] that is defined here.
 pub(crate) mod internal {
     pub use super::config::{
-        Arrivals, CLUSTER_DEFAULT, FORGET_AFTER, MEMBERS_PER_ADDRESS, Places, Safeguard, Safeguards,
+        Arrivals, CLUSTER_DEFAULT, FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard, Safeguards,
+        WindowStorage,
     };
     pub use super::io::{
         EventDetail, Fault, ForgetError, Heard, InternalInput, InternalOutput, LISTENED_MAX,

@@ -6,7 +6,7 @@ use phi_core::Timestamp;
 use serde::{Deserialize, Serialize};
 
 use crate::ident::Incarnation;
-use crate::wire::{Farewell, Finding, Span};
+use crate::wire::{LeaveToken, Span, WireState};
 
 /// How often a member can have started between two signs of it. Higher claims are
 /// ignored, so no lie uses up the numbers.
@@ -81,7 +81,7 @@ pub struct State {
     pub back_by: Option<Timestamp>,
     /// The leave token that it revealed when it left. Before, it is zero.
     #[doc(hidden)]
-    pub farewell: Farewell,
+    pub leave_token: LeaveToken,
 }
 
 impl State {
@@ -97,33 +97,41 @@ impl State {
 
     /// Returns a state without a time.
     pub(crate) const fn of(liveness: Liveness, incarnation: Incarnation) -> Self {
-        Self { liveness, incarnation, back_by: None, farewell: Farewell([0; 16]) }
+        Self { liveness, incarnation, back_by: None, leave_token: LeaveToken([0; 16]) }
     }
 
     /// Returns the state that a message tells at `now`.
-    pub(crate) fn told(finding: Finding, incarnation: Incarnation, now: Timestamp) -> Self {
-        match finding {
-            Finding::Alive => Self::up(incarnation),
-            Finding::Down => Self::down(incarnation),
-            Finding::Left { farewell } => {
-                Self { farewell, ..Self::of(Liveness::Left, incarnation) }
+    pub(crate) fn from_wire(
+        wire_state: WireState,
+        incarnation: Incarnation,
+        now: Timestamp,
+    ) -> Self {
+        match wire_state {
+            WireState::Alive => Self::up(incarnation),
+            WireState::Down => Self::down(incarnation),
+            WireState::Left { leave_token } => {
+                Self { leave_token, ..Self::of(Liveness::Left, incarnation) }
             }
-            Finding::Away { left, farewell } => {
+            WireState::Away { left, leave_token } => {
                 let back_by = now + left.get().min(AWAY_MAX);
-                Self { back_by: Some(back_by), farewell, ..Self::of(Liveness::Away, incarnation) }
+                Self {
+                    back_by: Some(back_by),
+                    leave_token,
+                    ..Self::of(Liveness::Away, incarnation)
+                }
             }
         }
     }
 
     /// Returns this state as others are told at `now`. They are not told about suspicions.
-    pub(crate) fn finding(self, now: Timestamp) -> Finding {
+    pub(crate) fn wire_state(self, now: Timestamp) -> WireState {
         match self.liveness {
-            Liveness::Up | Liveness::Suspect => Finding::Alive,
-            Liveness::Down => Finding::Down,
-            Liveness::Left => Finding::Left { farewell: self.farewell },
+            Liveness::Up | Liveness::Suspect => WireState::Alive,
+            Liveness::Down => WireState::Down,
+            Liveness::Left => WireState::Left { leave_token: self.leave_token },
             Liveness::Away => {
                 let left = self.back_by.unwrap_or(now).saturating_since(now);
-                Finding::Away { left: Span::of(left.into()), farewell: self.farewell }
+                WireState::Away { left: Span::of(left.into()), leave_token: self.leave_token }
             }
         }
     }

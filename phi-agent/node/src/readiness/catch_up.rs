@@ -56,12 +56,12 @@ pub(super) struct CatchUp {
     is_starting: bool,
     /// The members from before its start that it may still have to wait for.
     awaited: Vec<NodeId>,
-    company: Company,
+    contact: PeerContact,
 }
 
 /// Whether an agent still hears others, and if not, whether it knows why.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-enum Company {
+enum PeerContact {
     Peers,
     /// The last peer, if it had any, has fallen silent. The agent itself may be cut off.
     Lost(Option<NodeId>),
@@ -76,7 +76,7 @@ impl CatchUp {
             cut_at: now,
             is_starting: true,
             awaited: Vec::new(),
-            company: Company::Peers,
+            contact: PeerContact::Peers,
         }
     }
 
@@ -109,7 +109,7 @@ impl CatchUp {
     }
 
     pub(super) fn update(&mut self, node: &Node, now: Timestamp) {
-        self.company = self.company.next(node, now);
+        self.contact = self.contact.next(node, now);
         // This keeps the search for an awaited member short in a large cluster.
         while self.awaited.pop_if(|id| is_accounted_for(*id, node)).is_some() {}
         self.cause = self.cause(node, now);
@@ -137,7 +137,9 @@ impl CatchUp {
 
     fn is_cut_off(&self, node: &Node, now: Timestamp) -> bool {
         match node.standing() {
-            (Standing::Connected, _) => matches!(self.company.next(node, now), Company::Lost(_)),
+            (Standing::Connected, _) => {
+                matches!(self.contact.next(node, now), PeerContact::Lost(_))
+            }
             // If hosts answer, all other agents may have crashed where ICMP is dropped. Warnings
             // have then shortened the list, and clients would keep that short one. So the agent
             // answers for one more interval, in which it lists those servers again.
@@ -150,7 +152,7 @@ impl CatchUp {
     }
 }
 
-impl Company {
+impl PeerContact {
     fn next(self, node: &Node, now: Timestamp) -> Self {
         // The protocol lets the last two members judge each other, because neither can tell which
         // one is cut off. Only for a pair is that as good as any answer.

@@ -10,8 +10,8 @@ use super::key::Key;
 use super::ring::Ring;
 use crate::ident::{KeyId, SessionId};
 use crate::wire::{
-    DATAGRAM_BYTES_MAX, EncodeError, Envelope, HEADER_LEN, Header, Kind, Message, Pass, RECORDS,
-    SEAL_BYTES,
+    DATAGRAM_BYTES_MAX, EncodeError, Envelope, HEADER_LEN, Header, Kind, Message, RECORDS,
+    SEAL_BYTES, SessionToken,
 };
 
 /// The session, the keys and the last sequence of a process.
@@ -35,7 +35,7 @@ pub struct Receiver {
     /// that was removed.
     pub key: Option<KeyId>,
     /// What the sender shows the receiver in plaintext.
-    pub pass: Pass,
+    pub session_token: SessionToken,
 }
 
 /// A datagram did not open: it was damaged, forged, or sealed for another process.
@@ -113,7 +113,7 @@ impl Sealer {
         bytes.extend_from_slice(body);
         let Some(held) = self.ring.get(key) else {
             if !kind.is_handshake() {
-                bytes.extend_from_slice(&to.pass.0);
+                bytes.extend_from_slice(&to.session_token.0);
             }
             return Ok(bytes);
         };
@@ -204,7 +204,7 @@ mod tests {
     }
 
     fn to(byte: u8) -> Receiver {
-        Receiver { session: session(byte), key: None, pass: Pass::default() }
+        Receiver { session: session(byte), key: None, session_token: SessionToken::default() }
     }
 
     fn hello() -> Message {

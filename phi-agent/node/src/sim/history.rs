@@ -249,7 +249,7 @@ pub(super) struct Entry {
 /// A broken promise.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
-pub struct Finding {
+pub struct Violation {
     /// The time since the start of the simulation.
     #[serde(serialize_with = "seconds")]
     pub at: Duration,

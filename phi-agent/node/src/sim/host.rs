@@ -12,7 +12,7 @@ use phi_core::Timestamp;
 
 use super::history::Plan;
 use super::host_clock::Clock;
-use super::place::{HostId, Place};
+use super::place::{Endpoint, HostId};
 use super::process::{Packet, Process};
 use super::rate_limit::RateLimit;
 use super::rng::SimRng;
@@ -34,7 +34,7 @@ const REFUSALS_AT_ONCE: f64 = 6.0;
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Host {
-    pub(super) place: Place,
+    pub(super) place: Endpoint,
     pub(super) id: NodeId,
     /// The cluster, the name and the seeds in its settings, if they are not those of the scenario.
     pub(super) cluster: Option<Name>,
@@ -94,7 +94,7 @@ pub(super) struct Host {
 #[derive(Debug)]
 pub(super) struct Arrival {
     pub(super) at: Timestamp,
-    pub(super) from: Place,
+    pub(super) from: Endpoint,
     pub(super) packet: Packet,
 }
 
@@ -124,7 +124,7 @@ struct Bucket {
 impl Host {
     pub(super) fn new(host: HostId, id: NodeId, clock: Clock, drift_ppm: i32) -> Self {
         Self {
-            place: Place::first(host),
+            place: Endpoint::first(host),
             id,
             cluster: None,
             name: None,
@@ -163,7 +163,7 @@ impl Host {
     }
 
     /// Puts a packet into the socket. Returns false if the socket is full.
-    pub(super) fn receive(&mut self, from: Place, packet: Packet, now: Timestamp) -> bool {
+    pub(super) fn receive(&mut self, from: Endpoint, packet: Packet, now: Timestamp) -> bool {
         if self.socket.len() >= SOCKET_DATAGRAMS_MAX {
             return false;
         }
@@ -260,7 +260,7 @@ mod tests {
     #[test]
     fn sockets_are_bounded() {
         let mut host = host();
-        let from = Place::first(HostId(1));
+        let from = Endpoint::first(HostId(1));
         let taken = (0..300)
             .filter(|_| host.receive(from, Packet::Datagram(Vec::new()), Timestamp::ORIGIN))
             .count();

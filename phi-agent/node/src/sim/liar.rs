@@ -8,14 +8,14 @@ use std::collections::BTreeMap;
 use std::net::SocketAddr;
 use std::time::Duration;
 
-use super::place::{Address, HostId, Place, Scope};
+use super::place::{Address, Endpoint, HostId, Scope};
 use super::process::Packet;
 use super::rng::SimRng;
 use crate::ident::{Incarnation, KeyId, NodeId, SessionId};
 use crate::wire::{
-    Accusation, Ack, Datagram, Envelope, Farewell, Finding, Gossip, Grounds, Header, Interval,
-    Kind, Labels, Leave, LeaveAck, List, Message, Page, Pass, Presence, Probe, Proof, Refusal,
-    Refused, Rumor, SentAt, Span,
+    Accusation, Ack, Cookie, Datagram, Envelope, Gossip, Grounds, Header, Interval, Kind, Labels,
+    Leave, LeaveAck, LeaveToken, List, Message, Page, Presence, Probe, Refusal, Refused, Rumor,
+    SentAt, SessionToken, Span, WireState,
 };
 
 /// The first sequence number of a liar. The numbers of its own process are far below.
@@ -29,13 +29,13 @@ pub(super) struct Liar {
     /// The session of each member's process. Each datagram shows it.
     sessions: BTreeMap<HostId, SessionId>,
     /// What that process shows each other member.
-    tokens: BTreeMap<SocketAddr, Pass>,
+    tokens: BTreeMap<SocketAddr, SessionToken>,
     sent: u64,
 }
 
 /// Returns a leave message without the leave token that belongs to it.
 const fn graceful_leave(incarnation: Incarnation) -> Leave {
-    Leave { incarnation, back_within: None, farewell: Farewell([0; 16]) }
+    Leave { incarnation, back_within: None, leave_token: LeaveToken([0; 16]) }
 }
 
 /// A member that is lied about.
@@ -52,11 +52,11 @@ impl Liar {
     }
 
     /// Learns from a datagram of any member: its session, and what the liar's own process shows.
-    pub(super) fn overhear(&mut self, from: Place, to: SocketAddr, bytes: &[u8]) {
+    pub(super) fn overhear(&mut self, from: Endpoint, to: SocketAddr, bytes: &[u8]) {
         let Ok(envelope) = Envelope::parse(bytes) else { return };
         self.sessions.insert(from.host, envelope.header.session);
         if from.host == self.host && !envelope.header.kind.is_handshake() {
-            self.tokens.insert(to, envelope.pass);
+            self.tokens.insert(to, envelope.session_token);
         }
     }
 
@@ -64,9 +64,9 @@ impl Liar {
     /// liar is, and its incarnation.
     pub(super) fn round(
         &mut self,
-        others: &[(Place, Target)],
-        own: (Place, Incarnation),
-    ) -> Vec<(Place, Place, Packet)> {
+        others: &[(Endpoint, Target)],
+        own: (Endpoint, Incarnation),
+    ) -> Vec<(Endpoint, Endpoint, Packet)> {
         let mut round = Vec::new();
         for (to, receiver) in others {
             let about = others.get(self.rng.below(others.len())).copied();
@@ -74,8 +74,9 @@ impl Liar {
             let from_itself = self.rng.below(4) > 0;
             let lie = if from_itself {
                 let message = self.falsehood(receiver, about, own.1);
-                let pass = self.tokens.get(&to.addr()).copied();
-                pass.and_then(|pass| self.datagram(self.host, pass, message))
+                let session_token = self.tokens.get(&to.addr()).copied();
+                session_token
+                    .and_then(|session_token| self.datagram(self.host, session_token, message))
                     .map(|lie| (own.0, *to, lie))
             } else {
                 self.forgery(*to, place, about).map(|lie| (place, *to, lie))
@@ -85,26 +86,31 @@ impl Liar {
         round
     }
 
-    fn datagram(&mut self, from: HostId, pass: Pass, message: Message) -> Option<Packet> {
+    fn datagram(
+        &mut self,
+        from: HostId,
+        session_token: SessionToken,
+        message: Message,
+    ) -> Option<Packet> {
         self.sent += 1;
         let (session, sequence) = (*self.sessions.get(&from)?, SEQUENCE_FROM + self.sent);
-        Datagram { session, sequence, pass, message }.encode().ok().map(Packet::Datagram)
+        Datagram { session, sequence, session_token, message }.encode().ok().map(Packet::Datagram)
     }
 
     /// Returns something that seems to come from `place`, where `about` is: a graceful leave, a
     /// refusal to let `to` join, or the answer that no process listens there.
-    fn forgery(&mut self, to: Place, place: Place, about: Target) -> Option<Packet> {
+    fn forgery(&mut self, to: Endpoint, place: Endpoint, about: Target) -> Option<Packet> {
         let Target { incarnation, .. } = about;
         match self.rng.below(3) {
             0 => {
                 let leave = Message::Leave(graceful_leave(incarnation));
-                self.datagram(place.host, Pass::default(), leave)
+                self.datagram(place.host, SessionToken::default(), leave)
             }
             1 => {
                 let known = Some(Incarnation::of_start(incarnation.start + 60_000));
-                let (proof, reason) = (Proof([0; 16]), Refusal::OldIncarnation);
-                let refused = Message::Refused(Refused { proof, reason, known });
-                self.datagram(place.host, Pass::default(), refused)
+                let (cookie, reason) = (Cookie([0; 16]), Refusal::OldIncarnation);
+                let refused = Message::Refused(Refused { cookie, reason, known });
+                self.datagram(place.host, SessionToken::default(), refused)
             }
             _ => {
                 let (key, session) = (KeyId::PLAINTEXT, *self.sessions.get(&to.host)?);
@@ -161,12 +167,12 @@ impl Liar {
         let later = Incarnation { refutation: incarnation.refutation + 5, ..incarnation };
         let round = own.start << 32 | self.rng.bits() & u64::from(u32::MAX);
         let rumor = match self.rng.below(9) {
-            0 => Rumor::Found { id, incarnation, finding: Finding::Down },
-            1 => Rumor::Found { id, incarnation: later, finding: Finding::Alive },
+            0 => Rumor::Found { id, incarnation, wire_state: WireState::Down },
+            1 => Rumor::Found { id, incarnation: later, wire_state: WireState::Alive },
             2 => Rumor::Found {
                 id,
                 incarnation,
-                finding: Finding::Left { farewell: Farewell::default() },
+                wire_state: WireState::Left { leave_token: LeaveToken::default() },
             },
             3 => Rumor::Notice { id, incarnation },
             4 => Rumor::Vouch {
@@ -208,7 +214,7 @@ impl Liar {
             interval: Interval::new(Duration::from_secs(1))?,
             labels: Labels::default(),
             placed: Incarnation::of_start(1),
-            finding: Finding::Alive,
+            wire_state: WireState::Alive,
             lasted: Span::default(),
             cause: None,
         })

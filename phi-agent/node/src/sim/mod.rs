@@ -233,7 +233,7 @@ mod workload;
 mod world;
 
 pub use fault::{FaultKind, faults};
-pub use history::{Change, Finding, Moment, State};
+pub use history::{Change, Moment, State, Violation};
 pub use measure::{CALM_HOSTS, GRAY_CASES, Grade, GrayCase, Trouble, WorldGrade, false_findings};
 pub use measure::{Figure, Goal, Row, Summary, rows};
 pub use network::Counts;
@@ -280,7 +280,7 @@ fn run_world(scenario: &Scenario, seed: u64, with_story: bool) -> (Outcome, Vec<
 /// Adds a finding if a second run of the same scenario and seed differs from the first one.
 pub fn check_determinism(outcome: &mut Outcome, again: &Outcome) {
     if outcome.trace != again.trace {
-        outcome.findings.push(Finding {
+        outcome.findings.push(Violation {
             at: std::time::Duration::ZERO,
             checker: "determinism",
             text: format!("the trace is {}, but {} in a second run", outcome.trace, again.trace),

@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use serde::Serialize;
 
 use super::facts::Phase;
-use super::history::{Change, Finding, State};
+use super::history::{Change, State, Violation};
 use super::host_clock::START;
 use super::network::Counts;
 use super::scenario::Scenario;
@@ -31,7 +31,7 @@ pub struct Outcome {
     /// A hash of everything that happened. Equal runs have equal traces.
     pub trace: String,
     /// The broken promises.
-    pub findings: Vec<Finding>,
+    pub findings: Vec<Violation>,
     /// For how long each checker was in force (s). At other times it could not have fired, because
     /// there was nothing to check, or a fault excused the members.
     pub in_force_s: BTreeMap<&'static str, f64>,
@@ -187,7 +187,7 @@ impl Outcome {
         seed: u64,
         trace: u64,
         tally: Tally,
-        findings: Vec<Finding>,
+        findings: Vec<Violation>,
     ) -> Self {
         let simulated_s = scenario.duration.as_secs_f64();
         #[expect(clippy::cast_precision_loss, reason = "bytes of a run stay far below 2⁵³")]

@@ -85,12 +85,12 @@ impl Address {
 
 /// A host at an address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) struct Place {
+pub(super) struct Endpoint {
     pub(super) host: HostId,
     pub(super) address: Address,
 }
 
-impl Place {
+impl Endpoint {
     /// Returns `host` at its first address.
     pub(super) const fn first(host: HostId) -> Self {
         Self { host, address: Address { number: host.0, moves: 0, scope: Scope::World } }

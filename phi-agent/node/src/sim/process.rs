@@ -28,7 +28,7 @@ use crate::wire::{HEADER_LEN, Header, Kind, Labels};
 
 /// The bytes that a seal adds to a datagram in plaintext: the AEAD tag, in place of a session
 /// token.
-const SEAL_BYTES: usize = crate::wire::SEAL_BYTES - crate::wire::Pass::LEN;
+const SEAL_BYTES: usize = crate::wire::SEAL_BYTES - crate::wire::SessionToken::LEN;
 
 /// The headers of a datagram: Ethernet, IPv4 and UDP.
 pub(super) const AROUND_BYTES: usize = 14 + 20 + 8;

@@ -10,7 +10,7 @@
 //! | [`Extension::Address`] | Query about id 0, with the tag `address` |
 //! | [`Extension::Offer`] | Query about the receiver, with the tag `records` |
 //! | [`Lookup`] | order to forget start 0, which no member has |
-//! | [`Hearsay`] | vouch for start 0, which no member has |
+//! | [`RelayedVouch`] | vouch for start 0, which no member has |
 //! | [one source](super::Presence::is_single_source) | presence that was placed in start 0 |
 //! | [expiry](super::Presence::has_expired) | the same, with a refutation above the member's |
 //! | [`SharedProof`] | notice about id 0, which no member has |
@@ -110,7 +110,7 @@ impl Lookup {
 /// The refutation of the vouch has `hops` in its lowest 4 bits, and `start` above them. No member
 /// has the start 0 of that vouch, so it cannot be taken for an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Hearsay {
+pub(crate) struct RelayedVouch {
     pub(crate) subject: NodeId,
     /// How long ago a member heard the subject.
     pub(crate) age: Span,
@@ -122,8 +122,8 @@ pub(crate) struct Hearsay {
     start: u32,
 }
 
-impl Hearsay {
-    /// Each hop makes the ages too short by its delay, so hearsay must not circle forever.
+impl RelayedVouch {
+    /// Each hop makes the ages too short by its delay, so a vouch must not circle forever.
     const HOPS_MAX: u32 = 15;
 
     /// Returns what a vouch says, before any helper has passed it back.

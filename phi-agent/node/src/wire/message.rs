@@ -9,20 +9,20 @@ use bincode::{Decode, Encode};
 use super::body::{self, DecodeBodyError, EncodeBodyError};
 use super::bounded::{Interval, Labels, List, SentAt, Span};
 use super::report::{Query, Report};
-use super::rumor::{Farewell, Finding, PRESENCES_MAX, Presence, Rumors};
+use super::rumor::{LeaveToken, PRESENCES_MAX, Presence, Rumors, WireState};
 use crate::ident::{Incarnation, Name, NodeId, SessionId};
 
 /// A handshake cookie: bytes that only the sender of a challenge can make. A member that returns
 /// them proves that it receives datagrams at its address now.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Proof(pub [u8; 16]);
+pub struct Cookie(pub [u8; 16]);
 
 /// A session token: eight bytes that the receiver gave the sender when they met, as plain text.
 /// They show that a datagram does not come from somebody else with the same address.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Pass(pub [u8; Self::LEN]);
+pub struct SessionToken(pub [u8; Self::LEN]);
 
-impl Pass {
+impl SessionToken {
     /// The length on the wire (bytes).
     pub const LEN: usize = 8;
 }
@@ -124,18 +124,18 @@ pub struct Hello {
 #[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
 pub struct Challenge {
     /// The bytes to return.
-    pub proof: Proof,
+    pub cookie: Cookie,
 }
 
 /// Proves the sender's session and challenges the receiver's.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct Join {
     /// The receiver's challenge.
-    pub proof: Proof,
+    pub cookie: Cookie,
     /// The sender's own challenge. A [`Welcome`] or a [`Refused`] returns it.
-    pub challenge: Proof,
+    pub challenge: Cookie,
     /// What the receiver shows the sender from now on.
-    pub pass: Pass,
+    pub session_token: SessionToken,
     /// The cluster that the sender wants to join.
     pub cluster: Name,
     /// The identity of the sender.
@@ -148,9 +148,9 @@ pub struct Join {
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub struct Welcome {
     /// The receiver's challenge.
-    pub proof: Proof,
+    pub cookie: Cookie,
     /// What the receiver shows the sender from now on.
-    pub pass: Pass,
+    pub session_token: SessionToken,
     /// The identity of the sender.
     pub identity: Identity,
     /// How long its process has been running, for people.
@@ -169,7 +169,7 @@ pub struct Welcome {
 pub struct Refused {
     /// The receiver's challenge. For [`Refusal::UnknownKey`], it is the session token and eight
     /// zeros.
-    pub proof: Proof,
+    pub cookie: Cookie,
     /// The reason.
     pub reason: Refusal,
     /// The incarnation of the receiver that the sender knows, for [`Refusal::OldIncarnation`].
@@ -251,7 +251,7 @@ pub struct Leave {
     /// The time until it is back, if it restarts.
     pub back_within: Option<Span>,
     /// Shows that the sender says so itself, also to those that hear it from others.
-    pub farewell: Farewell,
+    pub leave_token: LeaveToken,
 }
 
 /// Confirms a [`Leave`].
@@ -370,7 +370,7 @@ impl Identity {
             interval: self.interval,
             labels: self.labels.clone(),
             placed: self.placed,
-            finding: Finding::Alive,
+            wire_state: WireState::Alive,
             lasted: Span::default(),
             cause: None,
         }

@@ -8,9 +8,9 @@
 //!                                      6                    22             30   to 1,200
 //! ```
 //!
-//! In plaintext, the [`Pass`] comes after the body, except in the handshake, where both sides get
-//! theirs. A sealed body ends with the tag of the seal instead, and only [`seal`](crate::seal) can
-//! open it.
+//! In plaintext, the [`SessionToken`] comes after the body, except in the handshake, where both
+//! sides get theirs. A sealed body ends with the tag of the seal instead, and only
+//! [`seal`](crate::seal) can open it.
 //!
 //! The protocol decides what the messages mean, and whether to believe them.
 //!
@@ -233,8 +233,8 @@ pub use report::{Level, Query, Report, Sight, Stall, Staller};
 #[cfg(test)]
 pub(crate) use rumor::member;
 pub use rumor::{
-    ACCUSERS_TOLD, Accusation, Cause, Farewell, Finding, Grounds, PRESENCES_MAX, Presence,
-    RUMORS_MAX, Reason, Rumor, Rumors, fit_page, fit_rumors,
+    ACCUSERS_TOLD, Accusation, Cause, Grounds, LeaveToken, PRESENCES_MAX, Presence, RUMORS_MAX,
+    Reason, Rumor, Rumors, WireState, fit_page, fit_rumors,
 };
 pub use values::Values;
 
@@ -242,7 +242,7 @@ pub use values::Values;
 /// is 1,280, and the headers of IPv6 and UDP take 48.
 pub const DATAGRAM_BYTES_MAX: usize = 1_200;
 
-/// The room for what shows who sent a datagram (bytes): the tag of a seal, or a [`Pass`].
+/// The room for what shows who sent a datagram (bytes): the tag of a seal, or a [`SessionToken`].
 pub const SEAL_BYTES: usize = 16;
 
 /// One datagram in plaintext.
@@ -253,7 +253,7 @@ pub struct Datagram {
     /// Its number among all datagrams of this process.
     pub sequence: u64,
     /// What the receiver gave the sender. A handshake has none, so it is zero there.
-    pub pass: Pass,
+    pub session_token: SessionToken,
     /// Its content.
     pub message: Message,
 }
@@ -264,7 +264,7 @@ pub struct Envelope<'a> {
     /// The header.
     pub header: Header,
     /// What the receiver gave the sender. It is zero in a handshake and in a sealed datagram.
-    pub pass: Pass,
+    pub session_token: SessionToken,
     /// The body. If it is sealed, the tag of the seal is at its end.
     pub body: &'a [u8],
 }
@@ -297,10 +297,10 @@ impl<'a> Envelope<'a> {
             return Err(ParseHeaderError::Short.into());
         }
         if header.key.is_key() || header.kind.is_handshake() {
-            return Ok(Self { header, pass: Pass::default(), body });
+            return Ok(Self { header, session_token: SessionToken::default(), body });
         }
-        let (body, pass) = body.split_last_chunk().ok_or(ParseHeaderError::Short)?;
-        Ok(Self { header, pass: Pass(*pass), body })
+        let (body, session_token) = body.split_last_chunk().ok_or(ParseHeaderError::Short)?;
+        Ok(Self { header, session_token: SessionToken(*session_token), body })
     }
 
     /// Decodes the body, if it is plaintext.
@@ -348,7 +348,7 @@ impl Datagram {
         };
         let mut bytes = encode(header, &self.message)?;
         if !header.kind.is_handshake() {
-            bytes.extend_from_slice(&self.pass.0);
+            bytes.extend_from_slice(&self.session_token.0);
         }
         Ok(bytes)
     }
@@ -361,7 +361,12 @@ impl Datagram {
     pub fn decode(bytes: &[u8]) -> Result<Self, DecodeError> {
         let envelope = Envelope::parse(bytes)?;
         let Header { session, sequence, .. } = envelope.header;
-        Ok(Self { session, sequence, pass: envelope.pass, message: envelope.message()? })
+        Ok(Self {
+            session,
+            sequence,
+            session_token: envelope.session_token,
+            message: envelope.message()?,
+        })
     }
 }
 

@@ -497,7 +497,7 @@ fn list<T: Encode>(kind: u8, elements: &[T]) -> Option<(u8, Vec<u8>)> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::wire::service::Place;
+    use crate::wire::service::ListenAddress;
     use crate::wire::trial::Outcome;
     use crate::wire::warning::NoteKind;
 
@@ -663,7 +663,8 @@ mod tests {
     fn the_longest_record_fits_wherever_its_services_listen() {
         let mut content = longest(&names(SERVICES_MAX, 64), Values::default());
         for service in &mut content.services {
-            service.place = Place::Elsewhere(Some([0x2001, 0xdb8, 0, 0, 0, 0, 0, 1].into()));
+            service.place =
+                ListenAddress::Elsewhere(Some([0x2001, 0xdb8, 0, 0, 0, 0, 0, 1].into()));
         }
         content.set_link_reports(content.link_reports.clone());
         assert!(content.encode().len() <= BYTES_MAX, "{}", content.encode().len());
@@ -671,8 +672,10 @@ mod tests {
 
     #[test]
     fn the_details_have_no_port_of_a_service_that_listens_elsewhere() {
-        let second = Place::Elsewhere(Some([192, 0, 2, 2].into()));
-        for place in [Place::Member, Place::Loopback, Place::Elsewhere(None), second] {
+        let second = ListenAddress::Elsewhere(Some([192, 0, 2, 2].into()));
+        for place in
+            [ListenAddress::Member, ListenAddress::Loopback, ListenAddress::Elsewhere(None), second]
+        {
             let port = NonZeroU16::new(80);
             let service = Service {
                 port,
@@ -686,7 +689,7 @@ mod tests {
             assert_eq!(Content::decode(&bytes(&fields)), Ok(content));
             fields.retain(|field| field.0 <= 16);
             let seen = Content::decode(&bytes(&fields)).unwrap().services[0].port;
-            assert_eq!(seen, port.filter(|_| place == Place::Member));
+            assert_eq!(seen, port.filter(|_| place == ListenAddress::Member));
         }
     }
 
@@ -719,7 +722,7 @@ mod tests {
         assert!(jobs.eq([("backup", Alive, 0), ("failing", Exited, 3), ("new", Starting, 0)]));
         let (sick, local, locked) = (find("sick"), find("local"), find("locked"));
         assert_eq!((sick.failed, sick.message.as_str()), (Some(true), "GET /: status 503"));
-        assert_eq!((local.place, local.port), (Place::Loopback, NonZeroU16::new(8082)));
+        assert_eq!((local.place, local.port), (ListenAddress::Loopback, NonZeroU16::new(8082)));
         assert_eq!((locked.refuses_check, locked.failed), (true, Some(false)));
         assert!(sick.is_fallback && find("drains").is_port_closed);
         assert!(find("repaired").reason == Maintenance && find("repaired").maintenance_s > 3_500);

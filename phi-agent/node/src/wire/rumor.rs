@@ -32,7 +32,7 @@ pub enum Rumor {
         /// Its incarnation.
         incarnation: Incarnation,
         /// The state.
-        finding: Finding,
+        wire_state: WireState,
     },
     /// The sender accuses a member of being gone. No member accuses in the name of another one.
     Accusation(Accusation),
@@ -155,12 +155,12 @@ impl From<Grounds> for Reason {
 /// The leave token, which a member reveals when it leaves. Its session is a hash of this, so
 /// no other member can announce a leave for it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
-pub struct Farewell(pub [u8; 16]);
+pub struct LeaveToken(pub [u8; 16]);
 
 /// The state of a member, as others are told.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 #[expect(clippy::exhaustive_enums, reason = "a new kind is a new version of the protocol")]
-pub enum Finding {
+pub enum WireState {
     /// The member itself says that it is alive.
     Alive,
     /// A majority of its observers accused it, or it was not back in time.
@@ -168,14 +168,14 @@ pub enum Finding {
     /// It left gracefully.
     Left {
         /// What it revealed.
-        farewell: Farewell,
+        leave_token: LeaveToken,
     },
     /// It said that it would be back soon.
     Away {
         /// How much longer it may take.
         left: Span,
         /// What it revealed.
-        farewell: Farewell,
+        leave_token: LeaveToken,
     },
 }
 
@@ -226,7 +226,7 @@ pub struct Presence {
     /// The incarnation in which it came to its address. Of two addresses the later one counts.
     pub placed: Incarnation,
     /// Its state, as the sender sees it.
-    pub finding: Finding,
+    pub wire_state: WireState,
     /// How long its process has been running, or how long it has been gone.
     pub lasted: Span,
     /// Why it is down, if it is and the sender knows.
@@ -255,7 +255,7 @@ impl Presence {
 
     /// Returns whether it is down, and no longer counts against the majority.
     pub(crate) fn has_expired(&self) -> bool {
-        self.finding == Finding::Down && self.placed == self.expiry_mark()
+        self.wire_state == WireState::Down && self.placed == self.expiry_mark()
     }
 
     /// Returns it with that mark.
@@ -331,7 +331,7 @@ pub(crate) fn member(number: u16, start: u64) -> Presence {
         interval: Interval::new(std::time::Duration::from_secs(1)).expect("in range"),
         labels: Labels::default(),
         placed: Incarnation::of_start(start),
-        finding: Finding::Alive,
+        wire_state: WireState::Alive,
         lasted: Span::default(),
         cause: None,
     }

@@ -97,7 +97,7 @@ pub(crate) struct Service {
     pub(crate) failed: Option<bool>,
     /// Its TCP port.
     pub(crate) port: Option<NonZeroU16>,
-    pub(crate) place: Place,
+    pub(crate) place: ListenAddress,
     /// Whether the settings of its agent declare it.
     pub(crate) is_declared: bool,
     /// Whether the server has refused its declared check, and so has shown that it runs.
@@ -131,7 +131,7 @@ pub(crate) enum Awaits {
 
 /// Where on its host a service listens.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Place {
+pub(crate) enum ListenAddress {
     /// At the address of its member, or nothing else is known.
     Member,
     /// Only on loopback.
@@ -140,7 +140,7 @@ pub(crate) enum Place {
     Elsewhere(Option<IpAddr>),
 }
 
-impl Place {
+impl ListenAddress {
     /// Returns the address that clients must use in place of the member's.
     pub(crate) const fn ip(self) -> Option<IpAddr> {
         if let Self::Elsewhere(ip) = self { ip } else { None }
@@ -157,7 +157,7 @@ impl Service {
             changes: 0,
             failed: None,
             port: None,
-            place: Place::Member,
+            place: ListenAddress::Member,
             is_declared: false,
             refuses_check: false,
             was_up: false,
@@ -188,7 +188,7 @@ impl Service {
     /// Returns the port that witnesses try. They connect only to the member's address, where
     /// another server may have the port of a service that listens elsewhere.
     pub(crate) fn witnessed_port(&self) -> Option<NonZeroU16> {
-        self.port.filter(|_| self.place == Place::Member)
+        self.port.filter(|_| self.place == ListenAddress::Member)
     }
 }
 

@@ -5,7 +5,7 @@ use std::num::NonZeroU16;
 
 use bincode::{Decode, Encode};
 
-use super::service::{Awaits, Place, SERVICES_MAX, Service};
+use super::service::{Awaits, ListenAddress, SERVICES_MAX, Service};
 
 const DECLARED: u8 = 1;
 const REFUSES_CHECK: u8 = 2;
@@ -27,9 +27,9 @@ pub(super) struct Extra {
 impl Extra {
     pub(super) fn of(service: &Service) -> Self {
         let place = match service.place {
-            Place::Member => 0,
-            Place::Loopback => LOOPBACK,
-            Place::Elsewhere(_) => ELSEWHERE,
+            ListenAddress::Member => 0,
+            ListenAddress::Loopback => LOOPBACK,
+            ListenAddress::Elsewhere(_) => ELSEWHERE,
         };
         let declared = if service.is_declared { DECLARED } else { 0 };
         let refuses_check = if service.refuses_check { REFUSES_CHECK } else { 0 };
@@ -40,7 +40,7 @@ impl Extra {
             Awaits::NextRun => NEXT_RUN,
             Awaits::EndOfOrder => END_OF_ORDER,
         };
-        let port = service.port.filter(|_| service.place != Place::Member);
+        let port = service.port.filter(|_| service.place != ListenAddress::Member);
         Self {
             flags: place | declared | refuses_check | awaits | was_up | fallback,
             port: port.map_or(0, NonZeroU16::get),
@@ -60,9 +60,9 @@ impl Extra {
             service.awaits = Awaits::EndOfOrder;
         }
         if has(LOOPBACK) {
-            service.place = Place::Loopback;
+            service.place = ListenAddress::Loopback;
         } else if has(ELSEWHERE) {
-            service.place = Place::Elsewhere(self.ip);
+            service.place = ListenAddress::Elsewhere(self.ip);
         }
         service.port = NonZeroU16::new(self.port).or(service.port);
     }

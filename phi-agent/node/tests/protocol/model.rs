@@ -14,7 +14,7 @@ use std::collections::{BTreeSet, VecDeque};
 
 use phi_node::ident::Incarnation;
 use phi_node::internal::proto::{Liveness, State};
-use phi_node::internal::wire::Farewell;
+use phi_node::internal::wire::LeaveToken;
 
 const MEMBERS: usize = 3;
 
@@ -105,7 +105,12 @@ enum Step {
 
 impl Belief {
     const fn state(self) -> State {
-        State { liveness: self.0, incarnation: self.1, back_by: None, farewell: Farewell([0; 16]) }
+        State {
+            liveness: self.0,
+            incarnation: self.1,
+            back_by: None,
+            leave_token: LeaveToken([0; 16]),
+        }
     }
 }
 

@@ -10,12 +10,12 @@ use phi_core::Phi;
 use phi_node::ident::{Incarnation, NodeId};
 use phi_node::internal::ident::SessionId;
 use phi_node::internal::wire::{
-    Accusation, Ack, Cause, Challenge, DATAGRAM_BYTES_MAX, Datagram, DecodeError, Digest, Echo,
-    Farewell, Finding, Gossip, Grounds, HEADER_LEN, Heartbeat, Hello, Identity, Interval, Join,
-    LABEL_BYTES_MAX, LABELS_MAX, Labels, LabelsError, Leave, LeaveAck, Level, List, Message,
-    PRESENCES_MAX, Page, ParseHeaderError, Pass, Presence, Probe, Proof, Pull, Query, RUMORS_MAX,
-    Reason, Refusal, Refused, Relay, Report, Rumor, Rumors, SentAt, Sight, Span, Stall, Staller,
-    Welcome, fit_page, fit_rumors,
+    Accusation, Ack, Cause, Challenge, Cookie, DATAGRAM_BYTES_MAX, Datagram, DecodeError, Digest,
+    Echo, Gossip, Grounds, HEADER_LEN, Heartbeat, Hello, Identity, Interval, Join, LABEL_BYTES_MAX,
+    LABELS_MAX, Labels, LabelsError, Leave, LeaveAck, LeaveToken, Level, List, Message,
+    PRESENCES_MAX, Page, ParseHeaderError, Presence, Probe, Pull, Query, RUMORS_MAX, Reason,
+    Refusal, Refused, Relay, Report, Rumor, Rumors, SentAt, SessionToken, Sight, Span, Stall,
+    Staller, Welcome, WireState, fit_page, fit_rumors,
 };
 use proptest::prelude::*;
 
@@ -26,11 +26,11 @@ const AA: &str = "aaaaaaaaaaaaaaaaaaaaaaaaaaaaaaaa";
 const BB: &str = "bbbbbbbbbbbbbbbbbbbbbbbbbbbbbbbb";
 
 /// What the sender of the samples shows, and its bytes.
-const PASS: Pass = Pass([0xCC; Pass::LEN]);
+const PASS: SessionToken = SessionToken([0xCC; SessionToken::LEN]);
 const CC: &str = "cccccccccccccccc";
 
 /// What the sender of the samples reveals when it leaves, and its bytes.
-const FAREWELL: Farewell = Farewell([0xDD; 16]);
+const FAREWELL: LeaveToken = LeaveToken([0xDD; 16]);
 const DD: &str = "dddddddddddddddddddddddddddddddd";
 
 /// The encodings of 1 s and of 5,000 s, in microseconds.
@@ -79,7 +79,7 @@ fn presence() -> (Presence, String) {
         interval: interval(),
         labels: Labels::default(),
         placed: Incarnation { start: 7, refutation: 1 },
-        finding: Finding::Left { farewell: FAREWELL },
+        wire_state: WireState::Left { leave_token: FAREWELL },
         lasted: us(7),
         cause: None,
     };
@@ -96,7 +96,7 @@ fn golden_rumors() -> Vec<(Rumor, String)> {
     let (presence, presence_bytes) = presence();
     vec![
         (Rumor::Presence(Box::new(presence)), join(&["00", &presence_bytes])),
-        (Rumor::Found { id, incarnation, finding: Finding::Down }, join(&["01 09 0702 01"])),
+        (Rumor::Found { id, incarnation, wire_state: WireState::Down }, join(&["01 09 0702 01"])),
         (
             Rumor::Accusation(Accusation { subject, incarnation, round: 300, grounds }),
             join(&["02 09 0702 fb2c01 02"]),
@@ -111,7 +111,7 @@ fn golden_rumors() -> Vec<(Rumor, String)> {
             Rumor::Found {
                 id,
                 incarnation,
-                finding: Finding::Away { left: us(1_000_000), farewell: FAREWELL },
+                wire_state: WireState::Away { left: us(1_000_000), leave_token: FAREWELL },
             },
             join(&["01 09 0702 03", SECOND_US, DD]),
         ),
@@ -150,30 +150,30 @@ fn golden() -> Vec<(u8, Message, String)> {
 
 fn golden_handshake() -> Vec<(u8, Message, String)> {
     let cluster = || "phi".parse().expect("a name");
-    let (proof, challenge) = (Proof([0xAA; 16]), Proof([0xBB; 16]));
+    let (cookie, challenge) = (Cookie([0xAA; 16]), Cookie([0xBB; 16]));
     let (identity, me) = identity();
     let (table, table_bytes) = digest();
     let hello = Hello { cluster: cluster(), padding: [0; 16] };
     let runs_for = Span::of(Duration::from_micros(7));
     let welcome = Welcome {
-        proof,
-        pass: PASS,
+        cookie,
+        session_token: PASS,
         identity: identity.clone(),
         runs_for,
         accused: Some(incarnation()),
         seen_at: SocketAddr::from(([10, 0, 0, 2], 16_180)),
         table,
     };
-    let old = Refused { proof, reason: Refusal::OldIncarnation, known: Some(incarnation()) };
+    let old = Refused { cookie, reason: Refusal::OldIncarnation, known: Some(incarnation()) };
     vec![
         (1, Message::Hello(hello), join(&["03706869", &"00".repeat(16)])),
-        (2, Message::Challenge(Challenge { proof }), AA.to_owned()),
+        (2, Message::Challenge(Challenge { cookie }), AA.to_owned()),
         (
             3,
             Message::Join(Join {
-                proof,
+                cookie,
                 challenge,
-                pass: PASS,
+                session_token: PASS,
                 cluster: cluster(),
                 identity,
                 runs_for,
@@ -188,7 +188,7 @@ fn golden_handshake() -> Vec<(u8, Message, String)> {
         (5, Message::Refused(old), join(&[AA, "03 010702"])),
         (
             5,
-            Message::Refused(Refused { proof, reason: Refusal::TableFull, known: None }),
+            Message::Refused(Refused { cookie, reason: Refusal::TableFull, known: None }),
             join(&[AA, "01 00"]),
         ),
     ]
@@ -211,12 +211,12 @@ fn golden_signs() -> Vec<(u8, Message, String)> {
     };
     let before_echo = join(&["0702", "fb2c01", SENT_US, SECOND_US]);
     let from_echo = "01 01 fa 00 fbe803 01 fcefbeadde";
-    let restart = Leave { incarnation, back_within: Some(us(1_000_000)), farewell: FAREWELL };
+    let restart = Leave { incarnation, back_within: Some(us(1_000_000)), leave_token: FAREWELL };
     vec![
         (6, Message::Heartbeat(heartbeat), join(&[&before_echo, from_echo, &rumor_bytes])),
         (
             7,
-            Message::Leave(Leave { incarnation, back_within: None, farewell: FAREWELL }),
+            Message::Leave(Leave { incarnation, back_within: None, leave_token: FAREWELL }),
             join(&["0702 00", DD]),
         ),
         (7, Message::Leave(restart), join(&["0702 01", SECOND_US, DD])),
@@ -279,14 +279,14 @@ fn leave() -> Datagram {
     datagram(Message::Leave(Leave {
         incarnation: incarnation(),
         back_within: None,
-        farewell: FAREWELL,
+        leave_token: FAREWELL,
     }))
 }
 
 fn datagram(message: Message) -> Datagram {
-    let pass = if message.kind().is_handshake() { Pass::default() } else { PASS };
+    let session_token = if message.kind().is_handshake() { SessionToken::default() } else { PASS };
     let session = SessionId::from_bits(SESSION);
-    Datagram { session, sequence: 0x0123_4567_89ab_cdef, pass, message }
+    Datagram { session, sequence: 0x0123_4567_89ab_cdef, session_token, message }
 }
 
 fn hex(bytes: &[u8]) -> String {
@@ -310,8 +310,8 @@ fn encoded_messages_match_the_sample_bytes() {
         let bytes = datagram(message.clone()).encode().expect("fits");
         let header = format!("f1{kind:02x}00000000{SESSION:032x}0123456789abcdef");
         assert_eq!(hex(&bytes[..HEADER_LEN]), header);
-        let pass = if message.kind().is_handshake() { "" } else { CC };
-        assert_eq!(hex(&bytes[HEADER_LEN..]), format!("{body}{pass}"), "{message:?}");
+        let session_token = if message.kind().is_handshake() { "" } else { CC };
+        assert_eq!(hex(&bytes[HEADER_LEN..]), format!("{body}{session_token}"), "{message:?}");
         assert_eq!(Datagram::decode(&bytes), Ok(datagram(message)));
     }
 }
@@ -449,8 +449,8 @@ fn values_beyond_the_limits_are_refused() {
         bytes[1] = kind;
         bytes.truncate(HEADER_LEN);
         bytes.extend_from_slice(body);
-        let pass = if kind < 6 { &[] } else { &PASS.0[..] };
-        bytes.extend_from_slice(pass);
+        let session_token = if kind < 6 { &[] } else { &PASS.0[..] };
+        bytes.extend_from_slice(session_token);
         Datagram::decode(&bytes)
     };
     let beat = unhex(&join(&["0702 01 01", SECOND_US, "00 00 00 00 00"]));

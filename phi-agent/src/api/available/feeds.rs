@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 
 use super::query::{Answer, AvailableQuery};
 use crate::api::json::{KEEP_ALIVE_INTERVAL, line};
-use crate::api::places::STREAMS_MAX;
+use crate::api::quota::STREAMS_MAX;
 use crate::views::available::StaleView;
 
 /// The least time between two looks of one feed. Changes that come together make one list.

@@ -19,12 +19,12 @@ pub(super) struct Contact {
     /// Whether the last warning was of a refusal, if there was one since that answer.
     warned_of_refusal: Option<bool>,
     /// Why the last attempt failed, if no warning has said so.
-    untold: Option<String>,
+    unreported: Option<String>,
 }
 
 impl Contact {
     pub(super) const fn new(name: Name, now: Timestamp) -> Self {
-        Self { name, started: now, taken_as: None, warned_of_refusal: None, untold: None }
+        Self { name, started: now, taken_as: None, warned_of_refusal: None, unreported: None }
     }
 
     pub(super) const fn taken_as(&self) -> Option<TakenAs> {
@@ -38,7 +38,7 @@ impl Contact {
     pub(super) fn on_taken(&mut self, taken_as: TakenAs) {
         self.taken_as = Some(taken_as);
         self.warned_of_refusal = None;
-        self.untold = None;
+        self.unreported = None;
     }
 
     /// Records a failed attempt. Returns the warning to print now.
@@ -59,11 +59,11 @@ impl Contact {
             None => is_last || now < self.started + PATIENCE,
         };
         if may_pass && !is_refusal {
-            self.untold = Some(why);
+            self.unreported = Some(why);
             return None;
         }
         self.warned_of_refusal = Some(is_refusal);
-        self.untold = None;
+        self.unreported = None;
         let plan = if is_last { "" } else { ", and will keep trying" };
         Some(format!("cannot report {}{plan}: {why}", self.name))
     }
@@ -81,7 +81,7 @@ impl Contact {
             }
             None => format!("cannot report {name}, so no agent has learned how it ended"),
         };
-        match &self.untold {
+        match &self.unreported {
             Some(why) => format!("{loss}: {why}"),
             None => loss,
         }

@@ -44,7 +44,7 @@ pub(super) struct Notifications {
 
 /// What the program has said.
 #[derive(Debug)]
-pub(super) enum Said {
+pub(super) enum Notification {
     Notice(Notice),
     Status(String),
 }
@@ -95,7 +95,7 @@ impl Notifications {
     }
 
     /// Handles the datagrams that have arrived. `MAINPID` changes the tree.
-    pub(super) fn receive(&mut self, tree: &mut Tree) -> Vec<Said> {
+    pub(super) fn receive(&mut self, tree: &mut Tree) -> Vec<Notification> {
         let mut said = Vec::new();
         for _ in 0..BATCH_MAX {
             let Ok(datagram) = Datagram::receive(&self.socket) else { break };
@@ -144,7 +144,7 @@ fn is_full(error: &io::Error) -> bool {
     error.kind() == io::ErrorKind::WouldBlock
 }
 
-fn read(line: &str, is_main: bool, tree: &mut Tree) -> Option<Said> {
+fn read(line: &str, is_main: bool, tree: &mut Tree) -> Option<Notification> {
     if let Some(pid) = line.strip_prefix("MAINPID=") {
         let pid = Pid::from_raw(pid.parse().ok()?);
         if tree.mains() != [pid] && tree.processes().iter().any(|it| it.pid == pid) {
@@ -152,10 +152,10 @@ fn read(line: &str, is_main: bool, tree: &mut Tree) -> Option<Said> {
         }
         return None;
     }
-    let status = line.strip_prefix("STATUS=").map(|text| Said::Status(text.to_owned()));
+    let status = line.strip_prefix("STATUS=").map(|text| Notification::Status(text.to_owned()));
     // A worker that stops says nothing about the service.
     let notice = Notice::parse(line).filter(|it| is_main || *it != Notice::Stopping);
-    status.or_else(|| notice.map(Said::Notice))
+    status.or_else(|| notice.map(Notification::Notice))
 }
 
 fn address(name: &OsStr) -> io::Result<UnixAddr> {

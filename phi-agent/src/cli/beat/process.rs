@@ -17,7 +17,7 @@ use super::ending::{Ending, Requests};
 use super::forward::Forwarder;
 use super::launch::{self, ChildArgs};
 use super::link::Link;
-use super::notify::{Notifications, Said};
+use super::notify::{Notification, Notifications};
 use super::oom::OomKills;
 use super::pulse::Pulse;
 use super::report::Report;
@@ -184,11 +184,13 @@ impl<'a> Program<'a> {
         let said = self.notifications.as_mut().map(|it| it.receive(&mut self.tree));
         for said in said.into_iter().flatten() {
             match said {
-                Said::Status(text) if !self.is_message_final => self.reporter.set_message(&text),
-                Said::Notice(notice) if self.args.watchdog => {
+                Notification::Status(text) if !self.is_message_final => {
+                    self.reporter.set_message(&text);
+                }
+                Notification::Notice(notice) if self.args.watchdog => {
                     self.has_beaten |= self.pulse.hear(notice);
                 }
-                Said::Status(_) | Said::Notice(_) => {}
+                Notification::Status(_) | Notification::Notice(_) => {}
             }
         }
     }

@@ -7,7 +7,7 @@ use super::cluster::{Stage, StageError};
 use super::reactions::name;
 use crate::cli::exit::Exit;
 use crate::cli::web;
-use crate::cli::web::controls::{Action, Controls, Process, State};
+use crate::cli::web::controls::{Action, Controls, Process, ProcessState};
 
 /// The most orders that wait. Further ones are refused.
 const ORDERS_MAX: usize = 16;
@@ -19,7 +19,7 @@ pub(super) async fn run(stage: &mut Stage) -> Result<!, Exit> {
     let mut all = Vec::new();
     for index in 0..=SERVICE {
         stage.start(index).await.map_err(failed)?;
-        all.push(Process { name: name(index), state: State::Running });
+        all.push(Process { name: name(index), state: ProcessState::Running });
     }
     let (shown, processes) = watch::channel(all.clone());
     let (orders, mut queue) = mpsc::channel(ORDERS_MAX);
@@ -42,14 +42,16 @@ pub(super) async fn run(stage: &mut Stage) -> Result<!, Exit> {
 async fn apply(
     stage: &mut Stage,
     index: usize,
-    state: State,
+    state: ProcessState,
     action: Action,
-) -> Result<State, StageError> {
+) -> Result<ProcessState, StageError> {
     match (action, state) {
-        (Action::Restart, State::Killed) => stage.start(index).await.map(|()| State::Running),
-        (Action::Restart, _) | (_, State::Killed) => Ok(state),
-        (Action::Kill, _) => stage.kill(index).await.map(|_| State::Killed),
-        (Action::Pause, _) => stage.pause(index).map(|_| State::Paused),
-        (Action::Resume, _) => stage.resume(index).map(|()| State::Running),
+        (Action::Restart, ProcessState::Killed) => {
+            stage.start(index).await.map(|()| ProcessState::Running)
+        }
+        (Action::Restart, _) | (_, ProcessState::Killed) => Ok(state),
+        (Action::Kill, _) => stage.kill(index).await.map(|_| ProcessState::Killed),
+        (Action::Pause, _) => stage.pause(index).map(|_| ProcessState::Paused),
+        (Action::Resume, _) => stage.resume(index).map(|()| ProcessState::Running),
     }
 }

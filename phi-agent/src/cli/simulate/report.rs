@@ -5,7 +5,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use phi_node::internal::sim::{
-    Finding, Moment, NAMED, Outcome, Scenario, faults, random_faults, safeguard_names,
+    Moment, NAMED, Outcome, Scenario, Violation, faults, random_faults, safeguard_names,
 };
 
 use crate::cli::terminal::length;
@@ -199,7 +199,7 @@ pub(super) fn findings(failed: &[&Outcome], replay: impl Fn(&Outcome) -> String)
     let mut text = String::new();
     for outcome in failed.iter().take(SHOWN_MAX) {
         line(&mut text, format_args!("\nseed {}:", outcome.seed));
-        for Finding { at, checker, text: what, .. } in &outcome.findings {
+        for Violation { at, checker, text: what, .. } in &outcome.findings {
             line(&mut text, format_args!("  at {:.3} s  {checker}: {what}", at.as_secs_f64()));
         }
         line(&mut text, format_args!("  replay: {}", replay(outcome)));

@@ -13,12 +13,12 @@ pub(in crate::cli) struct Controls {
 #[derive(Clone, Debug, Serialize)]
 pub(in crate::cli) struct Process {
     pub(in crate::cli) name: String,
-    pub(in crate::cli) state: State,
+    pub(in crate::cli) state: ProcessState,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
-pub(in crate::cli) enum State {
+pub(in crate::cli) enum ProcessState {
     Running,
     Paused,
     Killed,

@@ -11,7 +11,7 @@ use phi_core::Timestamp;
 
 use super::files::Files;
 use super::keeper::fill;
-use super::look::{Look, Reach, State, Subject, Trouble};
+use super::look::{Look, Reach, Subject, SubjectState, Trouble};
 use super::recorder::Recorder;
 use super::report::Report;
 use super::track::Moment;
@@ -34,14 +34,19 @@ fn subject(who: &str) -> Subject {
     (names.next().unwrap(), names.next())
 }
 
-fn out(reason: &str) -> State {
+fn out(reason: &str) -> SubjectState {
     let is_planned = matches!(reason, "away" | "maintenance");
     let reach = match reason {
         "silent" => Reach::WholeHost,
         "refused" => Reach::OnlyAgent,
         _ => Reach::Unclear,
     };
-    State::Out(Trouble { reason: reason.to_owned(), is_planned, reach, ..Trouble::default() })
+    SubjectState::Out(Trouble {
+        reason: reason.to_owned(),
+        is_planned,
+        reach,
+        ..Trouble::default()
+    })
 }
 
 struct Agent {
@@ -75,7 +80,7 @@ impl Agent {
         Moment { mono: Timestamp::ORIGIN + secs(self.mono_s), wall: at(self.wall_s) }
     }
 
-    fn set(&mut self, who: &str, state: State) -> &mut Self {
+    fn set(&mut self, who: &str, state: SubjectState) -> &mut Self {
         self.look.states.insert(subject(who), state);
         self
     }

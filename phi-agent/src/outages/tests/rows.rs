@@ -5,12 +5,12 @@ use super::*;
 #[test]
 fn an_outage_begins_with_the_silence_and_a_doubt_neither_begins_nor_ends_one() {
     let mut agent = Agent::new();
-    agent.set("web", State::Unknown).run(10).clear("web");
+    agent.set("web", SubjectState::Unknown).run(10).clear("web");
     let silent = Trouble { age: secs(4), reason: "silent".to_owned(), ..Trouble::default() };
     // The verdict comes a second before its cause.
-    agent.set("db", out("")).run(1).set("db", State::Out(silent)).run(19);
+    agent.set("db", out("")).run(1).set("db", SubjectState::Out(silent)).run(19);
     assert_eq!(agent.rows(), ["db silent 107-130… 23s"]);
-    agent.set("db", State::Unknown).run(5).clear("db").run(100);
+    agent.set("db", SubjectState::Unknown).run(5).clear("db").run(100);
     assert_eq!(agent.rows(), ["db silent 107-135 28s"]);
     assert!(!agent.recorder.is_settling());
 }
@@ -37,7 +37,7 @@ fn a_dead_host_covers_its_services_except_one_that_was_down_before_or_stays_down
     agent.set("db/job", out("exited")).run(5);
     agent
         .set("db", out("silent"))
-        .set("db/pg", State::Unknown)
+        .set("db/pg", SubjectState::Unknown)
         .set("db/redis", out("lost"))
         .run(50);
     agent.clear("db").set("db/pg", out("check-failed")).run(4).clear("db/pg").run(30);
@@ -50,7 +50,7 @@ fn a_dead_host_covers_its_services_except_one_that_was_down_before_or_stays_down
 #[test]
 fn a_dead_agent_takes_no_service_with_it_even_if_its_host_dies_later() {
     let mut agent = Agent::new();
-    agent.set("db", out("refused")).set("db/pg", State::Unknown).run(500);
+    agent.set("db", out("refused")).set("db/pg", SubjectState::Unknown).run(500);
     assert_eq!(agent.rows(), ["db refused 100-600… 500s"]);
     agent.set("db", out("silent")).set("db/pg", out("lost")).run(9);
     assert_eq!(agent.rows(), ["db refused 100-609… 509s", "db/pg lost 600-609… 9s"]);
@@ -61,7 +61,7 @@ fn a_minority_writes_one_row_and_still_records_its_own_services() {
     let mut agent = Agent::new();
     agent.set("old", out("silent")).run(50);
     agent.set("a", out("silent")).run(2).set("b", out("silent")).run(2).sight(false).run(20);
-    agent.set("me/pg", out("killed")).run(5).set("me/pg", State::Fine).run(20);
+    agent.set("me/pg", out("killed")).run(5).set("me/pg", SubjectState::Fine).run(20);
     // The majority is back before the last member is.
     agent.sight(true).clear("a").run(5).clear("b").run(15);
     let expected =
@@ -74,17 +74,23 @@ fn what_began_or_ended_unseen_has_a_bound() {
     let mut agent = Agent::new();
     let old = Trouble { age: secs(90), reason: "silent".to_owned(), ..Trouble::default() };
     agent.set("a", out("silent")).run(50).sight(false).run(100);
-    agent.sight(true).clear("a").set("b", State::Out(old)).run(20);
+    agent.sight(true).clear("a").set("b", SubjectState::Out(old)).run(20);
     assert_eq!(agent.rows()[..2], ["a silent 100-149> 49s", "b silent <260-270… 10s"]);
 }
 
 #[test]
 fn an_outage_stays_one_row_through_a_restart_and_a_power_cut() {
     let mut agent = Agent::new();
-    agent.set("db", out("silent")).set("db/pg", State::Unknown).run(100);
+    agent.set("db", out("silent")).set("db/pg", SubjectState::Unknown).run(100);
     agent.reboot(Unseen::Stopped, 2).run(98);
     agent.reboot(Unseen::Lost, 500).clear("db/pg").sight(false).run(3).sight(true);
-    agent.set("db", State::Unknown).run(20).set("db", out("silent")).run(7).clear("db").run(1);
+    agent
+        .set("db", SubjectState::Unknown)
+        .run(20)
+        .set("db", out("silent"))
+        .run(7)
+        .clear("db")
+        .run(1);
     let expected =
         ["db silent 100-830 730s +pg", "agent-stopped 200-212 12s", "agent-lost 300-813 513s"];
     assert_eq!(agent.rows(), expected);
@@ -94,7 +100,7 @@ fn an_outage_stays_one_row_through_a_restart_and_a_power_cut() {
 fn a_service_is_not_over_because_its_absent_host_lists_none() {
     let mut agent = Agent::new();
     agent.set("db/job", out("exited")).run(10).reboot(Unseen::Stopped, 0);
-    agent.clear("db/job").set("db", State::Unknown).run(30);
+    agent.clear("db/job").set("db", SubjectState::Unknown).run(30);
     agent.clear("db").set("db/job", out("exited")).run(10);
     assert_eq!(agent.rows()[0], "db/job exited 100-150… 50s");
 }
@@ -106,7 +112,7 @@ fn a_state_from_before_a_restart_or_a_stall_does_not_prolong_an_outage() {
     for pause in pauses {
         let mut agent = Agent::new();
         agent.set("me/pg", out("check-failed")).run(10);
-        pause(&mut agent).run(2).set("me/pg", State::Fine).run(1);
+        pause(&mut agent).run(2).set("me/pg", SubjectState::Fine).run(1);
         assert_eq!(agent.rows()[0], "me/pg check-failed 100-110> 10s");
     }
 }
@@ -144,7 +150,7 @@ fn a_wrong_clock_at_the_boot_hides_only_the_time_in_which_the_host_was_off() {
 #[test]
 fn an_ongoing_outage_is_no_news_for_the_disk() {
     let mut agent = Agent::new();
-    agent.set("db", out("silent")).set("db/pg", State::Unknown).run(1);
+    agent.set("db", out("silent")).set("db/pg", SubjectState::Unknown).run(1);
     assert!(agent.recorder.take_news());
     assert!(!agent.run(500).recorder.take_news());
 }

@@ -14,7 +14,7 @@ fn sums(view: &OutagesView) -> Vec<String> {
 /// `db` is dead from 100 to 600, and `me` does not see 300 to 500. `web` reboots from 700 to 800.
 fn night() -> Agent {
     let mut agent = Agent::new();
-    agent.set("db", out("silent")).set("db/pg", State::Unknown).run(200);
+    agent.set("db", out("silent")).set("db/pg", SubjectState::Unknown).run(200);
     agent.reboot(Unseen::Lost, 190).run(110).clear("db").clear("db/pg").run(100);
     agent.set("web", out("away")).run(100).clear("web").run(200);
     agent

@@ -18,7 +18,7 @@ use super::outputs::Outputs;
 use super::runner::{Command, Runner, Sources};
 use super::seeds::resolver;
 use super::seeds::seed::Seed;
-use super::state::dir::{State, StateDir};
+use super::state::dir::{StateDir, StoredIdentity};
 use super::state::writer::StateWriter;
 use super::state::{services_file, verdicts_file};
 use super::system::DropCounter;
@@ -68,8 +68,8 @@ impl Agent {
         let bind = if options.dual_stack { Socket::bind_dual_stack } else { Socket::bind };
         let socket = Arc::new(bind(options.bind)?);
         let mut state = match &options.state_dir {
-            Some(dir) => State::open(dir)?,
-            None => State::ephemeral().map_err(StartError::Entropy)?,
+            Some(dir) => StoredIdentity::open(dir)?,
+            None => StoredIdentity::ephemeral().map_err(StartError::Entropy)?,
         };
         let (local_addr, drops) = (socket.local_addr(), watch::Sender::new(socket.drops()));
         let config = options.node_config(state.id, state.incarnation, local_addr.port())?;

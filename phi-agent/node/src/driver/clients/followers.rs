@@ -8,7 +8,7 @@ use crate::proto::Majority;
 
 /// The list can only change together with this, or while a level rises.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Basis {
+pub(crate) struct ListInputs {
     of_node: u64,
     of_services: u64,
     majority: Option<Majority>,
@@ -16,10 +16,10 @@ pub(crate) struct Basis {
 }
 
 #[derive(Debug, Default)]
-pub(crate) struct Followers(watch::Sender<Basis>);
+pub(crate) struct Followers(watch::Sender<ListInputs>);
 
 impl Followers {
-    pub(crate) fn add(&self) -> watch::Receiver<Basis> {
+    pub(crate) fn add(&self) -> watch::Receiver<ListInputs> {
         self.0.subscribe()
     }
 
@@ -27,12 +27,12 @@ impl Followers {
         if self.0.is_closed() {
             return;
         }
-        let basis = Basis {
+        let inputs = ListInputs {
             of_node: engine.node().generation(),
             of_services: engine.services().board.generation,
             majority: Some(engine.node().majority()),
             stale: engine.readiness(clock::now()).for_lists().err(),
         };
-        self.0.send_if_modified(|known| std::mem::replace(known, basis) != basis);
+        self.0.send_if_modified(|known| std::mem::replace(known, inputs) != inputs);
     }
 }

@@ -6,7 +6,7 @@ use tokio::sync::watch;
 
 use super::Control;
 use crate::driver::agent::Stopped;
-use crate::driver::clients::followers::Basis;
+use crate::driver::clients::followers::ListInputs;
 use crate::driver::clock;
 use crate::driver::network::interfaces;
 use crate::driver::runner::Runner;
@@ -21,7 +21,7 @@ pub struct Availability {
     pub route: Result<Route, Stale>,
     /// How many members the agent sees.
     pub majority: Majority,
-    changes: watch::Receiver<Basis>,
+    changes: watch::Receiver<ListInputs>,
     /// When to look again without any news, because time alone may change the list.
     look_after: Option<Duration>,
 }

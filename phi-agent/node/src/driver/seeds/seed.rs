@@ -13,10 +13,10 @@ pub const PORT_DEFAULT: u16 = 16_180;
 /// The address or host name of a seed: `HOST:PORT`, or `HOST` for the default port.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
-pub struct Seed(Place);
+pub struct Seed(SeedAddress);
 
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-enum Place {
+enum SeedAddress {
     Addr(SocketAddr),
     Name { host: String, port: u16 },
 }
@@ -26,11 +26,11 @@ impl FromStr for Seed {
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
         if let Ok(addr) = text.parse::<SocketAddr>() {
-            return Ok(Self(Place::Addr(addr)));
+            return Ok(Self(SeedAddress::Addr(addr)));
         }
         let bare = text.strip_prefix('[').and_then(|text| text.strip_suffix(']')).unwrap_or(text);
         if let Ok(ip) = bare.parse::<IpAddr>() {
-            return Ok(Self(Place::Addr(SocketAddr::new(ip, PORT_DEFAULT))));
+            return Ok(Self(SeedAddress::Addr(SocketAddr::new(ip, PORT_DEFAULT))));
         }
         let (host, port) = match text.rsplit_once(':') {
             Some((host, port)) => (host, port.parse().map_err(|_| ParseSeedError)?),
@@ -40,7 +40,7 @@ impl FromStr for Seed {
         if host.is_empty() || host.len() > 253 || port == 0 || !host.bytes().all(legal) {
             return Err(ParseSeedError);
         }
-        Ok(Self(Place::Name { host: host.to_owned(), port }))
+        Ok(Self(SeedAddress::Name { host: host.to_owned(), port }))
     }
 }
 
@@ -61,8 +61,8 @@ impl From<Seed> for String {
 impl fmt::Display for Seed {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match &self.0 {
-            Place::Addr(addr) => addr.fmt(f),
-            Place::Name { host, port } => write!(f, "{host}:{port}"),
+            SeedAddress::Addr(addr) => addr.fmt(f),
+            SeedAddress::Name { host, port } => write!(f, "{host}:{port}"),
         }
     }
 }
@@ -78,16 +78,16 @@ impl Seed {
     #[doc(hidden)]
     pub const fn addr(&self) -> Option<SocketAddr> {
         match &self.0 {
-            Place::Addr(addr) => Some(*addr),
-            Place::Name { .. } => None,
+            SeedAddress::Addr(addr) => Some(*addr),
+            SeedAddress::Name { .. } => None,
         }
     }
 
     /// Returns the host name and the port, or `None` for an address.
     pub(crate) fn name(&self) -> Option<(&str, u16)> {
         match &self.0 {
-            Place::Addr(_) => None,
-            Place::Name { host, port } => Some((host, *port)),
+            SeedAddress::Addr(_) => None,
+            SeedAddress::Name { host, port } => Some((host, *port)),
         }
     }
 }

@@ -40,7 +40,7 @@ const STATE_BYTES_MAX: u64 = 4_096;
 
 /// The identity of this member, and the directory that stores it, if there is one.
 #[derive(Debug)]
-pub(crate) struct State {
+pub(crate) struct StoredIdentity {
     pub(crate) id: NodeId,
     pub(crate) incarnation: Incarnation,
     /// What an earlier process knew about the cluster.
@@ -77,7 +77,7 @@ struct Version {
     version: u32,
 }
 
-impl State {
+impl StoredIdentity {
     /// Returns a new identity, for an agent without a state directory.
     pub(crate) fn ephemeral() -> io::Result<Self> {
         let id = NodeId::from_bits(entropy::bits()?);
@@ -105,8 +105,10 @@ impl State {
         let file = path.join(STATE_FILE);
         let known = match unless_exhausted(read(&file), path)? {
             Ok(Found::Nothing) => None,
-            Ok(Found::State { id, start: u64::MAX }) => return Err(StateError::UsedUp { id }),
-            Ok(Found::State { id, start }) => Some((id, start + 1)),
+            Ok(Found::StoredIdentity { id, start: u64::MAX }) => {
+                return Err(StateError::UsedUp { id });
+            }
+            Ok(Found::StoredIdentity { id, start }) => Some((id, start + 1)),
             Ok(Found::OtherVersion(version)) => {
                 return Err(StateError::OtherVersion { dir: path.to_owned(), version });
             }
@@ -297,7 +299,7 @@ fn create(path: &Path) -> io::Result<File> {
 /// The content of a state file.
 enum Found {
     Nothing,
-    State { id: NodeId, start: u64 },
+    StoredIdentity { id: NodeId, start: u64 },
     OtherVersion(u32),
     Damage(&'static str),
 }
@@ -325,7 +327,7 @@ fn read(path: &Path) -> io::Result<Found> {
     if state.check != check(id, state.start) {
         return Ok(Found::Damage("the checksum is wrong"));
     }
-    Ok(Found::State { id, start: state.start })
+    Ok(Found::StoredIdentity { id, start: state.start })
 }
 
 /// Renames a damaged file to the first free name, and returns that name.
@@ -364,10 +366,10 @@ mod tests {
     #[test]
     fn each_start_is_counted() {
         let dir = dir();
-        let first = State::open(dir.path()).expect("new");
+        let first = StoredIdentity::open(dir.path()).expect("new");
         let (id, start) = (first.id, first.incarnation);
         drop(first);
-        let second = State::open(dir.path()).expect("known");
+        let second = StoredIdentity::open(dir.path()).expect("known");
         assert_eq!((second.id, start), (id, Incarnation::of_start(1)));
         assert_eq!(second.incarnation, Incarnation::of_start(2));
     }
@@ -378,13 +380,13 @@ mod tests {
     #[test]
     fn a_crash_while_writing_loses_nothing() {
         let dir = dir();
-        let id = State::open(dir.path()).expect("new").id;
+        let id = StoredIdentity::open(dir.path()).expect("new").id;
         let path = dir.path().join(STATE_FILE);
         let text = fs::read(&path).expect("written");
         for (length, start) in (0..=text.len()).zip(2..) {
             let part = text.get(..length).expect("in range");
             fs::write(path.with_extension("new"), part).expect("writable");
-            let state = State::open(dir.path()).expect("usable");
+            let state = StoredIdentity::open(dir.path()).expect("usable");
             assert_eq!((state.id, state.incarnation), (id, Incarnation::of_start(start)));
         }
     }
@@ -402,18 +404,18 @@ mod tests {
     }
 
     fn assert_opens(text: &str, members: &str) {
-        use crate::wire::Finding::{Alive, Away, Down, Left};
+        use crate::wire::WireState::{Alive, Away, Down, Left};
         let dir = dir();
         fs::write(dir.path().join(STATE_FILE), text).expect("writable");
         fs::write(dir.path().join(MEMBERS_FILE), members).expect("writable");
-        let state = State::open(dir.path()).expect("released");
+        let state = StoredIdentity::open(dir.path()).expect("released");
         assert!(text.contains(&state.id.to_string()));
         assert_eq!(state.incarnation, Incarnation::of_start(2));
         let crate::proto::Memory { mut members, forgotten } = state.remembered.memory;
         members.sort_by_key(|member| member.addr);
         let names: Vec<_> = members.iter().map(|member| member.name.as_str()).collect();
         assert_eq!(names, ["up", "up2", "up3", "down", "away", "left"]);
-        let findings: Vec<_> = members.iter().map(|member| member.finding).collect();
+        let findings: Vec<_> = members.iter().map(|member| member.wire_state).collect();
         assert_matches!(findings[..], [Alive, Alive, Alive, Down, Away { .. }, Left { .. }]);
         assert_eq!(forgotten.len(), 1);
     }
@@ -421,7 +423,7 @@ mod tests {
     #[test]
     fn a_predecessor_is_not_adopted_while_it_runs_nor_over_an_identity() {
         let dir = dir();
-        let open = |name| State::open(&dir.path().join(name)).expect("usable");
+        let open = |name| StoredIdentity::open(&dir.path().join(name)).expect("usable");
         let old = open("phi-agent");
         let id = open("phi").id;
         assert_ne!(id, old.id);
@@ -433,8 +435,8 @@ mod tests {
     #[test]
     fn a_directory_in_use_is_refused() {
         let dir = dir();
-        let _held = State::open(dir.path()).expect("new");
-        assert_matches!(State::open(dir.path()), Err(StateError::InUse { .. }));
+        let _held = StoredIdentity::open(dir.path()).expect("new");
+        assert_matches!(StoredIdentity::open(dir.path()), Err(StateError::InUse { .. }));
     }
 
     /// Goal: after any kind of damage, the old file is kept and the agent gets a new identity.
@@ -449,12 +451,12 @@ mod tests {
             |text| format!("{}{text}", " ".repeat(5_000)),
         ];
         for (count, damage) in damages.into_iter().enumerate() {
-            let id = State::open(dir.path()).expect("usable").id;
+            let id = StoredIdentity::open(dir.path()).expect("usable").id;
             let text =
                 fs::read_to_string(&path).expect("written").replace("\"start\":2", "\"start\":1");
             let damaged = damage(&text);
             fs::write(&path, &damaged).expect("writable");
-            let after = State::open(dir.path()).expect("usable");
+            let after = StoredIdentity::open(dir.path()).expect("usable");
             assert_ne!(after.id, id, "damage {count}");
             assert_eq!(after.incarnation, Incarnation::of_start(1));
             let aside = path.with_extension(format!("json.damaged-{}", count + 1));
@@ -466,11 +468,11 @@ mod tests {
     #[test]
     fn the_state_of_another_version_is_left_alone() {
         let dir = dir();
-        drop(State::open(dir.path()).expect("new"));
+        drop(StoredIdentity::open(dir.path()).expect("new"));
         let path = dir.path().join(STATE_FILE);
         let newer = "{\"version\":2,\"id\":\"7\",\"key\":\"new\"}";
         fs::write(&path, newer).expect("writable");
-        let error = State::open(dir.path()).expect_err("another version");
+        let error = StoredIdentity::open(dir.path()).expect_err("another version");
         assert_matches!(error, StateError::OtherVersion { version: 2, .. }, "{error}");
         assert_eq!(fs::read_to_string(&path).expect("there"), newer);
     }
@@ -483,7 +485,7 @@ mod tests {
 
         let dir = dir();
         let path = dir.path().join("below/state");
-        let _held = State::open(&path).expect("new");
+        let _held = StoredIdentity::open(&path).expect("new");
         let mode = |path: &Path| fs::metadata(path).expect("there").permissions().mode() & 0o777;
         assert_eq!(mode(&path) & 0o027, 0);
         assert_eq!([LOCK_FILE, STATE_FILE].map(|name| mode(&path.join(name)) & 0o077), [0, 0]);
@@ -512,13 +514,13 @@ mod tests {
     #[test]
     fn a_disk_that_cannot_be_written_is_no_obstacle() {
         let dir = dir();
-        let id = State::open(dir.path()).expect("new").id;
+        let id = StoredIdentity::open(dir.path()).expect("new").id;
         fs::create_dir(dir.path().join("state.new")).expect("writable");
         for _ in 0..2 {
-            let state = State::open(dir.path()).expect("the host lives");
+            let state = StoredIdentity::open(dir.path()).expect("the host lives");
             assert_eq!((state.id, state.incarnation), (id, Incarnation::of_start(2)));
             assert!(!state.is_saved);
-            assert_matches!(State::open(dir.path()), Err(StateError::InUse { .. }));
+            assert_matches!(StoredIdentity::open(dir.path()), Err(StateError::InUse { .. }));
         }
     }
 
@@ -526,7 +528,7 @@ mod tests {
     #[test]
     fn an_unusable_directory_is_named() {
         let file = tempfile::NamedTempFile::new().expect("a temporary file");
-        let error = State::open(&file.path().join("below")).expect_err("not a directory");
+        let error = StoredIdentity::open(&file.path().join("below")).expect_err("not a directory");
         assert!(error.to_string().contains("below"), "{error}");
     }
 }

@@ -26,7 +26,7 @@ use sha2::{Digest, Sha256};
 use crate::ident::{Incarnation, KeyId, NodeId};
 use crate::proto::{Inventories, Inventory, MembersMax, Memory, Setup};
 use crate::wire::record::Version;
-use crate::wire::{Finding, Presence, Span};
+use crate::wire::{Presence, Span, WireState};
 
 /// The largest valid file (bytes). Each member takes less than a datagram.
 pub(crate) const BYTES_MAX: u64 = 2 * 1_200 * MembersMax::MAX as u64;
@@ -109,10 +109,10 @@ pub(crate) fn parse(text: &str, now: SystemTime) -> Option<Remembered> {
         let line = line.strip_prefix("~ ").unwrap_or(line);
         let mut member = Presence::from_bytes(&STANDARD.decode(line).ok()?).ok()?;
         // The age of a down member decides when it stops counting, and all hosts may have been off.
-        if !matches!(member.finding, Finding::Alive | Finding::Down) {
+        if !matches!(member.wire_state, WireState::Alive | WireState::Down) {
             member.lasted = Span::of(member.lasted.get().saturating_add(ago));
         }
-        if let Finding::Away { left, .. } = &mut member.finding {
+        if let WireState::Away { left, .. } = &mut member.wire_state {
             *left = Span::of(left.get().saturating_sub(ago));
         }
         Some(member)
@@ -206,8 +206,9 @@ pub(crate) mod tests {
     #[test]
     fn the_members_come_back() {
         let mut written = memory(3);
-        written.members[0].finding = Finding::Left { farewell: crate::wire::Farewell::default() };
-        written.members[1].finding = Finding::Down;
+        written.members[0].wire_state =
+            WireState::Left { leave_token: crate::wire::LeaveToken::default() };
+        written.members[1].wire_state = WireState::Down;
         let at = |ms| SystemTime::UNIX_EPOCH + Duration::from_millis(ms);
         let text = Lines::new(&written, &setup()).file(at(1_999));
         let mut read = parse(&text, at(2_001)).expect("valid").memory;
@@ -222,7 +223,7 @@ pub(crate) mod tests {
     /// Method: 0.14.0 reads a tombstone after `- `, and a member from a line of pure Base64.
     #[test]
     fn an_expired_member_comes_back_and_is_forgotten_only_after_a_rollback() {
-        let expired = Presence { finding: Finding::Down, ..member(1, 7) }.into_expired();
+        let expired = Presence { wire_state: WireState::Down, ..member(1, 7) }.into_expired();
         let written = Memory { members: vec![expired.clone()], ..memory(0) };
         let text = Lines::new(&written, &setup()).file(SystemTime::UNIX_EPOCH);
         assert_eq!(parse(&text, SystemTime::UNIX_EPOCH).expect("valid").memory, written);

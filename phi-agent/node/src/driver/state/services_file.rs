@@ -76,7 +76,7 @@ mod tests {
     use phi_core::Timestamp;
 
     use super::*;
-    use crate::driver::state::dir::State;
+    use crate::driver::state::dir::StoredIdentity;
     use crate::services::{Calendar, Registry};
 
     const RELEASED: &str = include_str!("../../../../tests/released/4bf7314/services.json");
@@ -84,7 +84,7 @@ mod tests {
     fn load_from(text: &str) -> (tempfile::TempDir, Loaded) {
         let dir = tempfile::tempdir().unwrap();
         fs::write(dir.path().join(FILE), text).unwrap();
-        let loaded = load(&mut State::open(dir.path()).unwrap().dir.unwrap()).unwrap();
+        let loaded = load(&mut StoredIdentity::open(dir.path()).unwrap().dir.unwrap()).unwrap();
         (dir, loaded)
     }
 
@@ -107,7 +107,7 @@ mod tests {
     fn a_bad_entry_costs_no_other_service_and_is_named_until_its_copy_is_removed() {
         let (dir, loaded) = load_from(&RELEASED.replacen("backup", "no name", 1));
         assert_eq!(loaded.services.len(), 2);
-        let again = || load(&mut State::open(dir.path()).unwrap().dir.unwrap()).unwrap();
+        let again = || load(&mut StoredIdentity::open(dir.path()).unwrap().dir.unwrap()).unwrap();
         assert_eq!((again().services, again().damaged), (loaded.services, loaded.damaged.clone()));
         fs::remove_file(loaded.damaged.unwrap()).unwrap();
         assert_eq!(again().damaged, None);

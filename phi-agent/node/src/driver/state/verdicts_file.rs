@@ -15,10 +15,10 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-use super::dir::{State, StateDir};
+use super::dir::{StateDir, StoredIdentity};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::{MembersMax, Memory};
-use crate::wire::Finding;
+use crate::wire::WireState;
 
 const FILE: &str = "verdicts.json";
 const VERSION: u32 = 1;
@@ -34,7 +34,7 @@ struct Content {
 }
 
 /// Returns the dates of the remembered members that are down, and saves them for the next start.
-pub(crate) fn load(state: &State) -> Option<Verdicts> {
+pub(crate) fn load(state: &StoredIdentity) -> Option<Verdicts> {
     let dir = state.dir.as_ref()?;
     Some(renew(dir, &state.remembered.memory, dir.members_date()?))
 }
@@ -46,7 +46,7 @@ fn renew(dir: &StateDir, memory: &Memory, written: Duration) -> Verdicts {
         _unreadable_or_later_version => (BTreeMap::new(), false),
     };
     let (mut verdicts, mut down_since) = (Verdicts::new(), BTreeMap::new());
-    for member in memory.members.iter().filter(|member| member.finding == Finding::Down) {
+    for member in memory.members.iter().filter(|member| member.wire_state == WireState::Down) {
         let key = format!("{} {}", member.id, member.incarnation);
         let by_age = written.saturating_sub(member.lasted.get()).as_secs();
         let date = old.get(&key).copied().unwrap_or(by_age);
@@ -82,14 +82,14 @@ mod tests {
     #[test]
     fn a_verdict_keeps_its_date_through_several_power_cuts_until_the_member_is_back() {
         let folder = tempfile::tempdir().unwrap();
-        let dir = State::open(folder.path()).unwrap().dir.unwrap();
+        let dir = StoredIdentity::open(folder.path()).unwrap().dir.unwrap();
         let dates = |memory: &Memory, written_s| -> Vec<u64> {
             let verdicts = renew(&dir, memory, Duration::from_secs(written_s));
             verdicts.values().map(Duration::as_secs).collect()
         };
         let mut memory = memory(2);
         assert_eq!((dates(&memory, 500), dir.path.join(FILE).exists()), (vec![], false));
-        memory.members[0].finding = Finding::Down;
+        memory.members[0].wire_state = WireState::Down;
         memory.members[0].lasted = Span::of(Duration::from_secs(10));
         assert_eq!([1_000, 5_000, 9_000].map(|written_s| dates(&memory, written_s)), [[990]; 3]);
         memory.members[0].incarnation.start += 1;

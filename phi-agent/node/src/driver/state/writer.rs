@@ -10,7 +10,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use super::dir::{State, StateDir};
+use super::dir::{StateDir, StoredIdentity};
 use super::memory_file::Lines;
 use super::services_file;
 use crate::ident::NodeId;
@@ -57,8 +57,8 @@ struct Changes {
 
 impl StateWriter {
     /// Starts to save changes of `state`, in a task on the current tokio runtime.
-    pub(crate) fn start(state: State) -> Self {
-        let State { id, dir, incarnation, is_saved, .. } = state;
+    pub(crate) fn start(state: StoredIdentity) -> Self {
+        let StoredIdentity { id, dir, incarnation, is_saved, .. } = state;
         let start = (!is_saved).then_some((id, incarnation.start));
         Self(dir.map(|dir| {
             let (newest, changed) = watch::channel(Changes { start, ..Changes::default() });
@@ -254,7 +254,7 @@ mod tests {
     #[tokio::test]
     async fn the_newest_state_is_saved() {
         let dir = tempfile::tempdir().expect("a directory");
-        let state = State::open(dir.path()).expect("new");
+        let state = StoredIdentity::open(dir.path()).expect("new");
         let id = state.id;
         let state_writer = StateWriter::start(state);
         for start in 2..100 {
@@ -263,7 +263,7 @@ mod tests {
         }
         state_writer.save_memory(&memory(2), &setup());
         state_writer.finish_within(LIMIT).await;
-        let next = State::open(dir.path()).expect("unlocked");
+        let next = StoredIdentity::open(dir.path()).expect("unlocked");
         assert_eq!((next.id, next.incarnation), (id, Incarnation::of_start(100)));
         assert_eq!(next.remembered.memory, memory(2));
     }
@@ -291,7 +291,7 @@ mod tests {
     #[tokio::test]
     async fn a_hanging_disk_is_not_waited_for() {
         let dir = tempfile::tempdir().expect("a directory");
-        let state_writer = StateWriter::start(State::open(dir.path()).expect("new"));
+        let state_writer = StateWriter::start(StoredIdentity::open(dir.path()).expect("new"));
         let pipe = dir.path().join("members.new");
         nix::unistd::mkfifo(&pipe, nix::sys::stat::Mode::S_IRWXU).expect("Linux");
         for known in 1..100 {
@@ -310,19 +310,19 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let obstacle = dir.path().join("state.new");
         std::fs::create_dir(&obstacle).expect("writable");
-        let state = State::open(dir.path()).expect("the host lives");
+        let state = StoredIdentity::open(dir.path()).expect("the host lives");
         let id = state.id;
         std::fs::remove_dir(&obstacle).expect("writable");
         let state_writer = StateWriter::start(state);
         state_writer.finish_within(LIMIT).await;
-        let next = State::open(dir.path()).expect("unlocked");
+        let next = StoredIdentity::open(dir.path()).expect("unlocked");
         assert_eq!((next.id, next.incarnation), (id, Incarnation::of_start(2)));
     }
 
     #[tokio::test]
     async fn services_that_a_full_disk_has_refused_are_saved_at_the_end() {
         let dir = tempfile::tempdir().expect("a directory");
-        let state_writer = StateWriter::start(State::open(dir.path()).expect("new"));
+        let state_writer = StateWriter::start(StoredIdentity::open(dir.path()).expect("new"));
         let obstacle = dir.path().join("services.new");
         std::fs::create_dir(&obstacle).expect("writable");
         state_writer.save_services(&[]);
@@ -336,7 +336,7 @@ mod tests {
     /// Goal: a member without a state directory needs no special treatment.
     #[tokio::test]
     async fn without_a_directory_nothing_is_saved() {
-        let state = State::ephemeral().expect("entropy");
+        let state = StoredIdentity::ephemeral().expect("entropy");
         let id = state.id;
         let state_writer = StateWriter::start(state);
         state_writer.save_start(id, 7);

@@ -17,7 +17,7 @@ use crate::ident::{Incarnation, Name, NodeId};
 use crate::wire::{INTERVAL_MAX, INTERVAL_MIN, Identity, Interval, Labels};
 
 pub use detection::{Detection, ModelKind};
-pub use model::{Arrivals, Places};
+pub use model::{Arrivals, WindowStorage};
 pub use profile::Profile;
 pub use safeguard::{Safeguard, Safeguards};
 pub(crate) use size_limit::SizeLimit;

@@ -5,7 +5,7 @@ use phi_core::ported::Normal;
 use phi_core::{Calibrated, Phi, Threshold};
 
 /// Window storage on the heap: microseconds, which are enough for intervals of up to an hour.
-pub type Places = Box<[u32]>;
+pub type WindowStorage = Box<[u32]>;
 
 /// One of the models of `phi-core`.
 #[derive(Clone, Debug)]
@@ -14,7 +14,7 @@ pub enum Arrivals {
     /// The calibrated model: φ is the probability that it says.
     Calibrated(Calibrated),
     /// The published one, over a window.
-    Normal(Normal<Places>),
+    Normal(Normal<WindowStorage>),
 }
 
 impl Arrivals {

@@ -23,7 +23,7 @@ pub(super) enum Phase {
 pub(crate) struct Announcement {
     /// When the announcement is over, even if no member has confirmed.
     until: Timestamp,
-    told: BTreeSet<NodeId>,
+    notified: BTreeSet<NodeId>,
     confirmed: BTreeSet<NodeId>,
     /// The members that leave too, and have got this node's leave in answer to theirs.
     answered: BTreeSet<NodeId>,
@@ -35,13 +35,13 @@ pub(crate) struct Announcement {
 
 impl Announcement {
     pub(crate) const fn new(
-        told: BTreeSet<NodeId>,
+        notified: BTreeSet<NodeId>,
         back_within: Option<Duration>,
         until: Timestamp,
     ) -> Self {
         Self {
             until,
-            told,
+            notified,
             confirmed: BTreeSet::new(),
             answered: BTreeSet::new(),
             is_searching: false,
@@ -59,7 +59,7 @@ impl Announcement {
 
     /// Returns the members that must still be told.
     pub(crate) fn unconfirmed(&self) -> Vec<NodeId> {
-        self.told.difference(&self.confirmed).copied().collect()
+        self.notified.difference(&self.confirmed).copied().collect()
     }
 
     /// Returns the members that know.
@@ -74,7 +74,7 @@ impl Announcement {
 
     /// Returns whether enough members know, or the time for the announcement is up.
     pub(crate) fn is_over(&self, now: Timestamp) -> bool {
-        now >= self.until || self.confirmed.len() >= CONFIRMED_MIN.min(self.told.len())
+        now >= self.until || self.confirmed.len() >= CONFIRMED_MIN.min(self.notified.len())
     }
 
     /// Returns whether the leave of `id` gets this one as its answer. Each member gets only one,
@@ -100,8 +100,8 @@ mod tests {
     #[test]
     fn two_members_must_know() {
         let id = |number| NodeId::from_bits(number);
-        let leaving = |told: &[u128]| {
-            Announcement::new(told.iter().copied().map(id).collect(), None, Timestamp::MAX)
+        let leaving = |notified: &[u128]| {
+            Announcement::new(notified.iter().copied().map(id).collect(), None, Timestamp::MAX)
         };
         let is_over_after = |leaving: &mut Announcement, number| {
             leaving.confirm(id(number));

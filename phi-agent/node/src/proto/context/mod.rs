@@ -24,7 +24,7 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing::{self, Permille};
 use crate::proto::wait::Step;
 use crate::proto::watch::{Silences, Watch};
-use crate::wire::{Farewell, Interval, Presence, SentAt, Span};
+use crate::wire::{Interval, LeaveToken, Presence, SentAt, Span};
 
 pub(crate) use announcement::Announcement;
 pub(crate) use health::{Health, Neighbours};
@@ -53,7 +53,7 @@ pub(crate) struct Context {
     pub(crate) outbox: Outbox,
     /// How long the program wants an ephemeral member kept that is gone, if it has said so.
     pub(crate) forget_ephemeral: Option<Duration>,
-    leave_token: Farewell,
+    leave_token: LeaveToken,
     started: Timestamp,
 }
 
@@ -62,7 +62,7 @@ impl Context {
     /// `seed`.
     pub(crate) fn new(config: Config, seed: &[u8; 32], now: Timestamp) -> Self {
         // One seed gives several secrets that reveal nothing about each other.
-        let leave_token = Farewell(first_half(&keyed(seed, &[b"farewell"])));
+        let leave_token = LeaveToken(first_half(&keyed(seed, &[b"farewell"])));
         let jitter = keyed(seed, &[b"jitter"]).first_chunk().copied().unwrap_or_default();
         Self {
             now,
@@ -140,7 +140,7 @@ impl Context {
     }
 
     /// Sends everything as another session from now on, which ends with `leave_token`.
-    pub(crate) fn begin_session(&mut self, leave_token: Farewell) {
+    pub(crate) fn begin_session(&mut self, leave_token: LeaveToken) {
         self.leave_token = leave_token;
         self.outbox.begin_session(session_of(leave_token));
     }
@@ -229,7 +229,7 @@ impl Context {
     }
 
     /// Returns what this node reveals when it leaves.
-    pub(crate) fn leave_token(&self, will_return: bool) -> Farewell {
+    pub(crate) fn leave_token(&self, will_return: bool) -> LeaveToken {
         if will_return { hashed(self.leave_token) } else { self.leave_token }
     }
 

@@ -24,7 +24,7 @@ use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
 use crate::proto::timing;
 use crate::proto::watch::{Accusing, Probing};
-use crate::wire::{Accusation, Finding, Grounds, Rumor, Span};
+use crate::wire::{Accusation, Grounds, Rumor, Span, WireState};
 
 /// Accuses `id`, or repeats the accusation. Returns when to look again.
 pub(crate) fn accuse(
@@ -131,13 +131,13 @@ pub(crate) fn on_accusation(
     if is_unmet_and_silent(from, accusation, members, net) {
         // No other member may have met this process, so the accuser would wait for them forever.
         if net.may(Limit::Contradiction, accuser, timing::REFUTE_SPACING) {
-            let gone = Rumor::Found { id: subject, incarnation, finding: Finding::Down };
+            let gone = Rumor::Found { id: subject, incarnation, wire_state: WireState::Down };
             messages::send_rumor(accuser, gone, members, net);
         }
         return Ok(());
     }
     if members.has_forgotten(subject, incarnation) {
-        lookup::tell_fate(accuser, subject, members, net); // it was cut off at that time
+        lookup::send_absence(accuser, subject, members, net); // it was cut off at that time
     }
     let known = members.get(subject).ok_or(DropReason::Unknown)?;
     if !known.is_present() && incarnation.start == known.state.incarnation.start {
@@ -217,8 +217,13 @@ fn correct(subject: NodeId, accuser: NodeId, table: &Table, net: &mut Transport)
         return;
     }
     let Some(member) = table.get(subject) else { return };
-    let (incarnation, finding) = (member.state.incarnation, member.state.finding(net.cx.now));
-    messages::send_rumor(accuser, Rumor::Found { id: subject, incarnation, finding }, table, net);
+    let (incarnation, wire_state) = (member.state.incarnation, member.state.wire_state(net.cx.now));
+    messages::send_rumor(
+        accuser,
+        Rumor::Found { id: subject, incarnation, wire_state },
+        table,
+        net,
+    );
 }
 
 pub(crate) fn on_retraction(

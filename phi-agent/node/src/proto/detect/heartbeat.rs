@@ -38,7 +38,7 @@ pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let proof = proof.map(|proof| SharedProof { arrived: None, ..proof });
     let Some(mut member) = members.get_mut(id) else { return };
     let accused = member.accused();
-    let is_met = member.is_met();
+    let is_established = member.is_established();
     let Some(watch) = member.active_watch_mut() else { return };
     let heartbeat = Heartbeat {
         incarnation: net.cx.me.incarnation(),
@@ -48,9 +48,9 @@ pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
         echo: watch.echo(net.cx.now),
         accused,
         stall: Span::of(net.cx.longest_stall()),
-        hello: is_met && watch.take_hello(),
+        hello: is_established && watch.take_hello(),
         table,
-        rumors: if is_met {
+        rumors: if is_established {
             majority::with_proof(proof, net.piggybacked_rumors())
         } else {
             Rumors::default()

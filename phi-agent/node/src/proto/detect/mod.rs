@@ -3,11 +3,11 @@
 pub(crate) mod accuse;
 pub(crate) mod duties;
 pub(crate) mod hearing;
-pub(crate) mod hearsay;
 pub(crate) mod heartbeat;
 pub(crate) mod isolation;
 pub(crate) mod judge;
 pub(crate) mod probe;
+pub(crate) mod relayed_vouch;
 mod relays;
 pub(crate) mod stalls;
 pub(crate) mod verdict;

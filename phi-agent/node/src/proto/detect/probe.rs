@@ -130,7 +130,7 @@ pub(crate) fn ask_a_dead(members: &mut Membership, net: &mut Transport) {
     net.last_searched = id;
     // One that this node has not met since its start gets no question. If another member has its
     // address now, silence says nothing about its host.
-    let source = members.get(id).filter(|it| it.is_met()).map(|it| it.path.source);
+    let source = members.get(id).filter(|it| it.is_established()).map(|it| it.path.source);
     if source.is_some_and(|source| members.at(source) == Some(id))
         && let Some(mut member) = members.get_mut(id)
     {

@@ -23,7 +23,7 @@ pub(crate) struct Relays {
 struct Request {
     asker: NodeId,
     until: Timestamp,
-    has_got_hearsay: bool,
+    has_got_relayed_vouch: bool,
 }
 
 impl Relays {
@@ -53,17 +53,17 @@ impl Relays {
         if askers.len() >= ASKERS_MAX {
             return Err(DropReason::Busy);
         }
-        askers.push(Request { asker, until, has_got_hearsay: false });
+        askers.push(Request { asker, until, has_got_relayed_vouch: false });
         Ok(is_first)
     }
 
-    /// Returns the members that wait for `subject`, and have got no hearsay yet. Their requests
+    /// Returns the members that wait for `subject`, and have got no relayed vouch yet. Their requests
     /// stay open, because a vouch of this node would also count for their majority.
-    pub(crate) fn take_untold(&mut self, subject: NodeId, now: Timestamp) -> Vec<NodeId> {
+    pub(crate) fn take_unanswered(&mut self, subject: NodeId, now: Timestamp) -> Vec<NodeId> {
         let mut untold = Vec::new();
         for request in self.by_subject.get_mut(&subject).into_iter().flatten() {
-            if request.until > now && !request.has_got_hearsay {
-                request.has_got_hearsay = true;
+            if request.until > now && !request.has_got_relayed_vouch {
+                request.has_got_relayed_vouch = true;
                 untold.push(request.asker);
             }
         }

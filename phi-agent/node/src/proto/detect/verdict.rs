@@ -21,7 +21,7 @@ use crate::proto::diagnose::cause;
 use crate::proto::membership::{Membership, evidence, verify};
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State};
-use crate::proto::table::{Member, Procedure, Table, Urgency, Verdict};
+use crate::proto::table::{Member, Procedure, Table, Urgency, VoteResult};
 use crate::proto::timing;
 use crate::proto::wait::Step;
 use crate::proto::watch::Accusing;
@@ -80,14 +80,14 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(member) = members.get(id) else { return };
     let own = member.active_watch().and_then(|watch| watch.accusing);
     let then = match verdict(member, own, members, &net.cx) {
-        Verdict::Down => {
+        VoteResult::Down => {
             net.cx.waits.end(id, Step::Vote);
             cause::record(id, members, &net.cx);
             // The accusers may all be behind one broken link, and a link may have just healed.
-            verify::check(id, State::down(incarnation), Urgency::Verdict, members, net);
+            verify::check(id, State::down(incarnation), Urgency::VoteResult, members, net);
             Timestamp::MAX
         }
-        Verdict::Open(wait) => {
+        VoteResult::Open(wait) => {
             net.cx.waits.set(member, wait, net.cx.now);
             wait.until
         }
@@ -98,7 +98,7 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
 }
 
 /// Returns the verdict about `member`. `own` is this node's accusation.
-fn verdict(member: &Member, own: Option<Accusing>, table: &Table, cx: &Context) -> Verdict {
+fn verdict(member: &Member, own: Option<Accusing>, table: &Table, cx: &Context) -> VoteResult {
     // Voters that neither accuse nor vouch are behind broken links, or do not know the process.
     let then = cx.now - UNMET.max(timing::UNOPPOSED.of(cx.me.interval()));
     // A member that seems deaf may be healthy, and this node mute. That doubt ends when it has been
@@ -110,7 +110,7 @@ fn verdict(member: &Member, own: Option<Accusing>, table: &Table, cx: &Context) 
     });
     if is_unopposed && cx.health.is_connected_since(then) {
         log!(debug, name = %member.name, "Deciding alone: no voter has objected");
-        return Verdict::Down;
+        return VoteResult::Down;
     }
     let procedure = Procedure {
         needs_majority: cx.has(Safeguard::Majority),
@@ -148,7 +148,7 @@ mod tests {
             let since = transport.cx.now - Duration::from_secs(accused_for_s);
             let own = Some(Accusing::new(Grounds::Silent, 1, since));
             let found = verdict(members.get(id(2)).unwrap(), own, members, &transport.cx);
-            assert_eq!(matches!(found, Verdict::Down), is_down, "after {accused_for_s} s");
+            assert_eq!(matches!(found, VoteResult::Down), is_down, "after {accused_for_s} s");
         }
     }
 

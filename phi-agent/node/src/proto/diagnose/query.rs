@@ -17,7 +17,7 @@ pub(crate) fn ask(subject: NodeId, questions: &mut Questions, table: &Table, net
     let own = net.cx.me.id();
     let observers = table.observers(subject).into_iter().filter(|id| *id != own);
     let met: Vec<NodeId> =
-        observers.filter(|id| table.get(*id).is_some_and(Member::is_met)).collect();
+        observers.filter(|id| table.get(*id).is_some_and(Member::is_established)).collect();
     for observer in met {
         if !questions.ask(subject, observer, net.cx.now) {
             return net.cx.outbox.count_drop(DropReason::Busy);
@@ -41,7 +41,7 @@ pub(crate) fn on_query(
     let sight = members.get(subject).and_then(|member| sight(member, &net.cx));
     let report = Report { incarnation: net.cx.me.incarnation(), subject, sight };
     messages::send(from.id, Message::Report(report), members, net);
-    let can_ask = |it: &&Member| it.is_present() && it.is_met() && !it.is_observed();
+    let can_ask = |it: &&Member| it.is_present() && it.is_established() && !it.is_observed();
     if let Some(known) = members.get(subject).filter(can_ask).map(|it| it.state.incarnation) {
         // A healthy member answers a probe before the check sends its notice. That would make it
         // refute, and write a new record, for each question of a site that cannot reach it.

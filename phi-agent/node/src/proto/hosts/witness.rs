@@ -100,7 +100,9 @@ impl Witness {
             })
         });
         // Only a handshake shows that an address is the member's own.
-        for member in neighbours.iter().filter_map(|id| table.get(*id)).filter(|it| it.is_met()) {
+        for member in
+            neighbours.iter().filter_map(|id| table.get(*id)).filter(|it| it.is_established())
+        {
             self.take_on(member, Role::Neighbour);
         }
     }

@@ -72,9 +72,9 @@ impl LinkProbes {
     /// Returns the round trips of the node `own`, and those that others have reported.
     pub(crate) fn round_trips(&self, own: NodeId, table: &Table) -> Vec<(NodeId, RoundTrip)> {
         let own = round_trips(table).into_iter().map(|it| (own, it));
-        let told =
+        let reported =
             self.probes.answers().flat_map(|it| it.round_trips.iter().map(|to| (it.peer, *to)));
-        own.chain(told).collect()
+        own.chain(reported).collect()
     }
 
     /// Handles a probe that asks for the round trips, or its answer.

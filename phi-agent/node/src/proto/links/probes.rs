@@ -160,7 +160,7 @@ impl Probes {
         let drawn = table.draw(1, &mut net.cx.rng, is_free);
         let Some(member) = drawn.first().and_then(|id| table.get(*id)) else { return };
         let peer = member.id;
-        if member.is_met() && records.read(table, &net.cx).has_record(peer) {
+        if member.is_established() && records.read(table, &net.cx).has_record(peer) {
             send::send(peer, &Packet { is_survey: true, ..records.summary() }, table, net);
         } else {
             probe(peer, table, net);

@@ -25,7 +25,7 @@ const TOMBSTONES_IN_HANDSHAKE: usize = 32;
 
 /// Asks a random member: in each beat while this node is catching up, and rarely after.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
-    let is_settled = absence::is_settled(members.footing(net), &net.cx);
+    let is_settled = absence::is_settled(members.knowledge(net), &net.cx);
     // A lost majority can last for days. Once the answers change nothing, there is no hurry.
     let is_changing = track_counts(members, &net.cx);
     let is_catching_up = !is_settled && is_changing;
@@ -44,7 +44,7 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     if lookups.is_empty() {
         return;
     }
-    if let Some(peer) = members.draw(1, &mut net.cx.rng, Member::is_met).pop() {
+    if let Some(peer) = members.draw(1, &mut net.cx.rng, Member::is_established).pop() {
         let rumors = List::first_of(lookups.into_iter().map(Lookup::to_rumor));
         messages::send_rumors(peer, rumors, members, net);
     }
@@ -112,7 +112,7 @@ pub(crate) fn on_lookups(
         match *lookup {
             Lookup::Member(id) => {
                 members.on_shared(id, net.cx.now);
-                answers.extend(fate(id, members, &net.cx));
+                answers.extend(absence_rumor(id, members, &net.cx));
                 let is_known = members.last_incarnation(id).is_some()
                     || members.expected.misses(id)
                     || id == net.cx.me.id();
@@ -135,19 +135,20 @@ pub(crate) fn on_lookups(
 /// Tells `source` which of the members that it has `reported` have left or were forgotten since.
 pub(crate) fn correct(source: NodeId, reported: &[Presence], table: &Table, net: &mut Transport) {
     let is_outdated = |entry: &&Presence| {
-        let theirs = State::told(entry.finding, entry.incarnation, net.cx.now);
+        let theirs = State::from_wire(entry.wire_state, entry.incarnation, net.cx.now);
         match table.get(entry.id) {
             Some(own) => own.state.liveness == Liveness::Left && theirs.yields_to(own.state),
             None => table.has_forgotten(entry.id, entry.incarnation),
         }
     };
     let outdated = reported.iter().filter(is_outdated);
-    let answers: Vec<Rumor> = outdated.filter_map(|entry| fate(entry.id, table, &net.cx)).collect();
+    let answers: Vec<Rumor> =
+        outdated.filter_map(|entry| absence_rumor(entry.id, table, &net.cx)).collect();
     messages::send_corrections(source, &answers, table, net);
 }
 
-pub(crate) fn tell_fate(to: NodeId, subject: NodeId, table: &Table, net: &mut Transport) {
-    messages::send_corrections(to, fate(subject, table, &net.cx).as_slice(), table, net);
+pub(crate) fn send_absence(to: NodeId, subject: NodeId, table: &Table, net: &mut Transport) {
+    messages::send_corrections(to, absence_rumor(subject, table, &net.cx).as_slice(), table, net);
 }
 
 /// Sends the newest tombstones to a member that may have missed them.
@@ -159,14 +160,14 @@ pub(crate) fn tell_newest(id: NodeId, table: &Table, net: &mut Transport) {
 }
 
 /// Returns what has become of `id`. If it is present, the digests show that.
-fn fate(id: NodeId, table: &Table, cx: &Context) -> Option<Rumor> {
+fn absence_rumor(id: NodeId, table: &Table, cx: &Context) -> Option<Rumor> {
     let incarnation = table.last_incarnation(id)?;
     let Some(member) = table.get(id) else { return Some(Rumor::Forget { id, incarnation }) };
     match member.state.liveness {
         Liveness::Up | Liveness::Suspect => None,
         // Most askers know this already, so the answer is short.
         Liveness::Away | Liveness::Down if !member.has_expired() => {
-            Some(Rumor::Found { id, incarnation, finding: member.state.finding(cx.now) })
+            Some(Rumor::Found { id, incarnation, wire_state: member.state.wire_state(cx.now) })
         }
         Liveness::Away | Liveness::Down | Liveness::Left => {
             Some(Rumor::Presence(Box::new(member.presence(cx.now))))

@@ -172,7 +172,7 @@ pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
     // A member that is reported alive waits for its second source. Once missing, it would need a
     // higher incarnation, and behind a hub it never learns of that.
     let alive: BTreeSet<NodeId> =
-        members.sources.reported_alive(&net.cx).map(|(told, _source)| told.id).collect();
+        members.sources.reported_alive(&net.cx).map(|(reported, _source)| reported.id).collect();
     let missing = members.expected.take_missing(wait, &alive, net.cx.now);
     let up_for = net.cx.since(net.cx.started());
     for member in missing {

@@ -34,13 +34,13 @@ mod tests {
     use super::*;
     use crate::proto::fixture::*;
     use crate::proto::send::sync;
-    use crate::wire::{Finding, List, Message, Page, Presence};
+    use crate::wire::{List, Message, Page, Presence, WireState};
 
     #[test]
     fn a_node_is_not_alone_once_an_absent_member_has_returned() {
         let (mut members, mut net) = layers(0);
         members.expected.expect([presence(1), presence(2)]);
-        let down = Presence { finding: Finding::Down, ..presence(1) };
+        let down = Presence { wire_state: WireState::Down, ..presence(1) };
         members.admit(&down, down.addr, None, &mut net).expect("room");
         assert!(members.expected.is_alone());
         let back = crate::proto::State::up(crate::ident::Incarnation::of_start(2));
@@ -86,7 +86,7 @@ mod tests {
     }
 
     fn down(number: u16) -> Presence {
-        Presence { finding: Finding::Down, ..presence(number) }
+        Presence { wire_state: WireState::Down, ..presence(number) }
     }
 
     #[test]

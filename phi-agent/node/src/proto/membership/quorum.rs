@@ -4,11 +4,11 @@ use phi_core::Timestamp;
 
 #[derive(Debug, Default)]
 pub(crate) struct Quorum {
-    state: State,
+    state: QuorumState,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum State {
+enum QuorumState {
     /// The first count waits for the first beat, because members are still joining.
     #[default]
     Uncounted,
@@ -20,14 +20,14 @@ enum State {
 
 impl Quorum {
     pub(super) fn is_counted(&self) -> bool {
-        self.state != State::Uncounted
+        self.state != QuorumState::Uncounted
     }
 
     /// Returns since when each count has shown a majority.
     pub(crate) const fn held_since(&self) -> Option<Timestamp> {
         match self.state {
-            State::Held { since } => Some(since),
-            State::Uncounted | State::Lacking => None,
+            QuorumState::Held { since } => Some(since),
+            QuorumState::Uncounted | QuorumState::Lacking => None,
         }
     }
 
@@ -35,8 +35,8 @@ impl Quorum {
     pub(super) fn record(&mut self, is_held: bool, now: Timestamp) -> bool {
         let before = self.state;
         let since = self.held_since().unwrap_or(now);
-        self.state = if is_held { State::Held { since } } else { State::Lacking };
-        before != State::Uncounted && before != self.state
+        self.state = if is_held { QuorumState::Held { since } } else { QuorumState::Lacking };
+        before != QuorumState::Uncounted && before != self.state
     }
 }
 

@@ -6,7 +6,7 @@ use crate::proto::io::Output;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::table::Table;
 use crate::proto::timing;
-use crate::wire::{Finding, Rumor};
+use crate::wire::{Rumor, WireState};
 
 /// Answers the claim of `source` that this node is gone, or is in a later incarnation than its own.
 /// Returns whether this node took a higher incarnation.
@@ -35,7 +35,7 @@ pub(crate) fn refute(
 
 fn spread_incarnation(net: &mut Transport) {
     let (id, incarnation) = (net.cx.me.id(), net.cx.me.incarnation());
-    net.spread(Rumor::Found { id, incarnation, finding: Finding::Alive }, None);
+    net.spread(Rumor::Found { id, incarnation, wire_state: WireState::Alive }, None);
 }
 
 /// Tells others and the driver that this node continues with a later start number.

@@ -27,7 +27,8 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     let count = PER_BEAT.min(sought.len());
     for &(_, addr) in sought.iter().take(count) {
         // Another member may have the address by now.
-        if !members.is_met_at(addr) && net.contacts().may_send_hello(addr, BACKOFF_MAX, net.cx.now)
+        if !members.is_established_at(addr)
+            && net.contacts().may_send_hello(addr, BACKOFF_MAX, net.cx.now)
         {
             net.start_handshake(addr);
         }
@@ -39,13 +40,14 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
 /// Returns where this process or an earlier one has met each member that counts.
 pub(super) fn verified_addresses(members: &Membership) -> BTreeMap<NodeId, SocketAddr> {
     let earlier = members.sought.iter().copied().filter(|(id, _)| is_sought(*id, members));
-    let met = members.iter().filter(|it| it.is_met() && it.state.liveness != Liveness::Left);
+    let met =
+        members.iter().filter(|it| it.is_established() && it.state.liveness != Liveness::Left);
     earlier.chain(met.map(|member| (member.id, member.path.source))).collect()
 }
 
 fn is_sought(id: NodeId, members: &Membership) -> bool {
     match members.get(id) {
-        Some(member) => !member.is_met() && member.state.liveness != Liveness::Left,
+        Some(member) => !member.is_established() && member.state.liveness != Liveness::Left,
         None => members.expected.misses(id),
     }
 }

@@ -26,7 +26,7 @@ use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
-use crate::wire::{Finding, Presence};
+use crate::wire::{Presence, WireState};
 
 /// The most members that rest on one source. By default, one host can run as many.
 const BELIEVED_MAX: usize = 8;
@@ -37,34 +37,35 @@ const HEARTBEATS_MISSED: u32 = 5;
 /// The beats between two pulls from such a neighbour. A report stays current for ten.
 const PULL_BEATS: u64 = 3;
 
-/// Returns whether to list the unknown member that `source` has `told` of, without a second source.
+/// Returns whether to list the unknown member that `source` has `reported`, without a second
+/// source.
 pub(super) fn is_believed(
-    told: &Presence,
+    reported: &Presence,
     source: NodeId,
     members: &Membership,
     net: &Transport,
 ) -> bool {
     let is_another = |(other, source): (&Presence, NodeId)| {
-        other.id != told.id && is_insisted_on(other.id, source, members, net)
+        other.id != reported.id && is_insisted_on(other.id, source, members, net)
     };
     let has_company = || {
         members.sources.reported_alive(&net.cx).any(is_another)
             || members.present().any(Member::is_single_source)
     };
     // With the mark, another member has already waited, and has found two.
-    let is_due = told.is_single_source() && members.get(told.id).is_none()
-        || is_insisted_on(told.id, source, members, net) && has_company();
-    is_due && has_room(told, members)
+    let is_due = reported.is_single_source() && members.get(reported.id).is_none()
+        || is_insisted_on(reported.id, source, members, net) && has_company();
+    is_due && has_room(reported, members)
 }
 
-/// Adds the process that `source` has `told` of to the table, with the mark.
+/// Adds the process that `source` has `reported` to the table, with the mark.
 pub(super) fn admit(
-    told: &Presence,
+    reported: &Presence,
     source: NodeId,
     members: &mut Membership,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
-    members.admit(&told.as_single_source(), told.addr, Some(source), net)?;
+    members.admit(&reported.as_single_source(), reported.addr, Some(source), net)?;
     let uncounted = marked(members).filter(|member| is_uncounted(member));
     if let Some(oldest) = uncounted.min_by_key(|member| member.since).map(|member| member.id)
         && marked(members).count() > BELIEVED_MAX
@@ -85,7 +86,7 @@ pub(super) fn on_beat(table: &Table, net: &mut Transport) {
         let Some(watch) = neighbour.active_watch() else { continue };
         let last = watch.last_heartbeat().unwrap_or(Timestamp::ORIGIN).max(watch.signs.since());
         let is_one_sided = net.cx.since(last) > neighbour.interval.get() * HEARTBEATS_MISSED;
-        if is_one_sided && neighbour.is_met() && !watch.is_unanswered() {
+        if is_one_sided && neighbour.is_established() && !watch.is_unanswered() {
             sync::pull(neighbour.id, net);
         }
     }
@@ -94,7 +95,7 @@ pub(super) fn on_beat(table: &Table, net: &mut Transport) {
 /// Returns whether a process that is said to be at `addr` does not answer there. Another one may:
 /// its successor after a deploy, or a member with the same address behind this host.
 pub(super) fn is_out_of_reach(addr: SocketAddr, table: &Table, net: &Transport) -> bool {
-    storm::stays_silent(addr, table, net) || table.is_met_at(addr)
+    storm::stays_silent(addr, table, net) || table.is_established_at(addr)
 }
 
 /// Returns whether `id` rests on one source here, or did so before this node's start.
@@ -115,8 +116,8 @@ fn is_insisted_on(id: NodeId, source: NodeId, members: &Membership, net: &Transp
 
 /// Members that are gone keep their room, or a liar could fill the table with those. One that has
 /// left or expired counts on no side, so it gives way to one that does.
-fn has_room(told: &Presence, table: &Table) -> bool {
-    let counts = !matches!(told.finding, Finding::Left { .. }) && !told.has_expired();
+fn has_room(reported: &Presence, table: &Table) -> bool {
+    let counts = !matches!(reported.wire_state, WireState::Left { .. }) && !reported.has_expired();
     marked(table).count() < BELIEVED_MAX || counts && marked(table).any(is_uncounted)
 }
 

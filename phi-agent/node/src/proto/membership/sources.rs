@@ -13,7 +13,7 @@ use crate::ident::NodeId;
 use crate::proto::config::MembersMax;
 use crate::proto::context::Context;
 use crate::proto::timing;
-use crate::wire::{Finding, Presence, Span};
+use crate::wire::{Presence, Span, WireState};
 
 /// The most processes at a time.
 const TOLD_MAX: usize = MembersMax::MAX;
@@ -71,19 +71,21 @@ impl Sources {
         let Presence { id, session, addr, .. } = *presence;
         let presence =
             Box::new(Presence { lasted: Span::default(), cause: None, ..presence.clone() });
-        let told = self.by_subject.remove(&id);
-        let (support, since) = match told.filter(|told| told.presence.session == session) {
-            Some(told) if told.source != source => {
-                let agreement = if told.presence == presence {
+        let reported = self.by_subject.remove(&id);
+        let (support, since) = match reported
+            .filter(|reported| reported.presence.session == session)
+        {
+            Some(reported) if reported.source != source => {
+                let agreement = if reported.presence == presence {
                     Agreement::Full
-                } else if told.presence.addr == addr {
+                } else if reported.presence.addr == addr {
                     Agreement::Address
                 } else {
                     Agreement::Identity
                 };
-                return Support::Second { first: told.source, agreement };
+                return Support::Second { first: reported.source, agreement };
             }
-            Some(told) if told.presence.addr == addr => (Support::Repeated, told.since),
+            Some(reported) if reported.presence.addr == addr => (Support::Repeated, reported.since),
             Some(_) | None => (Support::First, now),
         };
         // What is true will be told again.
@@ -97,8 +99,8 @@ impl Sources {
     /// Returns where the process of `id` is that `source` alone has reported since `then`, or for
     /// longer.
     pub(crate) fn place(&self, id: NodeId, source: NodeId, then: Timestamp) -> Option<SocketAddr> {
-        let told = self.by_subject.get(&id).filter(|told| told.source == source);
-        told.filter(|told| told.since <= then).map(|told| told.presence.addr)
+        let reported = self.by_subject.get(&id).filter(|reported| reported.source == source);
+        reported.filter(|reported| reported.since <= then).map(|reported| reported.presence.addr)
     }
 
     /// Returns the live processes that still have only one source, each with that source.
@@ -108,14 +110,14 @@ impl Sources {
     ) -> impl Iterator<Item = (&'a Presence, NodeId)> + use<'a> {
         // A member that still exists is reported again, because the tables differ.
         let then = cx.now - timing::SETTLED.of(cx.me.interval());
-        let recent = self.by_subject.values().filter(move |told| told.repeated > then);
-        let living = recent.filter(|told| told.presence.finding == Finding::Alive);
-        living.map(|told| (&*told.presence, told.source))
+        let recent = self.by_subject.values().filter(move |reported| reported.repeated > then);
+        let living = recent.filter(|reported| reported.presence.wire_state == WireState::Alive);
+        living.map(|reported| (&*reported.presence, reported.source))
     }
 
     /// Drops the reports that no member has repeated for long.
     pub(super) fn expire(&mut self, now: Timestamp) {
-        self.by_subject.retain(|_, told| now < told.repeated + KEPT_FOR);
+        self.by_subject.retain(|_, reported| now < reported.repeated + KEPT_FOR);
     }
 
     pub(crate) fn len(&self) -> usize {

@@ -13,12 +13,12 @@ use crate::wire::address::AddressNote;
 use crate::wire::extension::{self, Extension};
 use crate::wire::record::Packet;
 use crate::wire::{
-    Ack, Challenge, Digest, Envelope, Gossip, Join, List, Message, Page, Pass, Proof, Query,
-    Report, Rumor, Span, Welcome, fit_page, is_records,
+    Ack, Challenge, Cookie, Digest, Envelope, Gossip, Join, List, Message, Page, Query, Report,
+    Rumor, SessionToken, Span, Welcome, fit_page, is_records,
 };
 
 /// The key proves the agent, so one cookie serves all.
-const COOKIE: Proof = Proof([1; 16]);
+const COOKIE: Cookie = Cookie([1; 16]);
 
 impl Mocks {
     /// Handles a datagram for the mock at `to`. Returns `None` if it was dropped.
@@ -45,21 +45,29 @@ impl Mocks {
 
     fn on_message(&mut self, index: usize, message: Message, now: Timestamp) -> Option<()> {
         let mock = self.all.get_mut(index)?;
-        let (identity, pass, runs_for) = (mock.identity.clone(), Pass::default(), age(now));
+        let (identity, session_token, runs_for) =
+            (mock.identity.clone(), SessionToken::default(), age(now));
         let answer = match message {
-            Message::Hello(_) => Message::Challenge(Challenge { proof: COOKIE }),
-            Message::Challenge(Challenge { proof }) => {
+            Message::Hello(_) => Message::Challenge(Challenge { cookie: COOKIE }),
+            Message::Challenge(Challenge { cookie }) => {
                 let challenge = COOKIE;
                 let cluster = self.cluster.clone();
-                Message::Join(Join { proof, challenge, pass, cluster, identity, runs_for })
+                Message::Join(Join {
+                    cookie,
+                    challenge,
+                    session_token,
+                    cluster,
+                    identity,
+                    runs_for,
+                })
             }
             Message::Join(join) => {
                 self.on_met(index, &join.identity, now);
-                let (proof, seen_at, table) = (join.challenge, self.agent?.0, self.digest);
+                let (cookie, seen_at, table) = (join.challenge, self.agent?.0, self.digest);
                 let accused = None;
                 Message::Welcome(Welcome {
-                    proof,
-                    pass,
+                    cookie,
+                    session_token,
                     identity,
                     runs_for,
                     accused,
@@ -121,8 +129,8 @@ impl Mocks {
         let (mut present, gone): (Vec<_>, Vec<_>) = wanted.partition(|it| it.down_at.is_none());
         let first = self.rng.below(present.len());
         present.rotate_left(first);
-        let told: Vec<_> = gone.into_iter().chain(present).map(|it| it.presence(now)).collect();
-        let mut rest = told.as_slice();
+        let reported: Vec<_> = gone.into_iter().chain(present).map(|it| it.presence(now)).collect();
+        let mut rest = reported.as_slice();
         for _ in 0..pages::burst_max(self.all.len()) {
             let (members, count) = fit_page(rest, messages::LIST_BYTES);
             self.send(index, Message::Page(Page { incarnation: INCARNATION, members }));

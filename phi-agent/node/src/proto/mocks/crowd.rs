@@ -20,7 +20,7 @@ use crate::wire::record::{Content, Packet, Version};
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::warning::{Note, NoteKind};
 use crate::wire::{
-    Digest, Finding, Gossip, Hello, Identity, List, Message, Pass, Rumor, fit_rumors,
+    Digest, Gossip, Hello, Identity, List, Message, Rumor, SessionToken, WireState, fit_rumors,
 };
 
 /// The least time from a death to its verdict. The verdicts on many take one more interval.
@@ -181,9 +181,9 @@ impl Mocks {
             self.rings.remove(id);
             self.records.on_down(id);
             digest::add(&mut self.digest, id, INCARNATION);
-            let found = Rumor::Found { id, incarnation: INCARNATION, finding: Finding::Down };
+            let found = Rumor::Found { id, incarnation: INCARNATION, wire_state: WireState::Down };
             return Some([found, Rumor::Cause(Box::new(mock.cause()))]);
-        } else if !mock.is_met {
+        } else if !mock.is_established {
             let wait = (INTERVAL / 5 * (1 << mock.hellos.min(5))).min(BACKOFF_MAX);
             mock.hellos += 1;
             let wait = self.rng.jittered(wait);
@@ -193,8 +193,8 @@ impl Mocks {
         } else if self.neighbours.contains(&index) {
             let mut heartbeat = mock.heartbeat(digest::whole(&self.digest), now);
             // As in a real cluster, another member collects the proof of the majority.
-            let proof = SharedProof { members: self.all.len(), age: INTERVAL, arrived: None };
-            heartbeat.rumors = List::first_of(proof.to_rumor());
+            let cookie = SharedProof { members: self.all.len(), age: INTERVAL, arrived: None };
+            heartbeat.rumors = List::first_of(cookie.to_rumor());
             self.wake(index, due + INTERVAL);
             self.send(index, Message::Heartbeat(heartbeat));
         }
@@ -212,7 +212,11 @@ impl Mocks {
                 self.wake(other, now + wait);
             }
         }
-        if self.all.get_mut(index).is_some_and(|it| !std::mem::replace(&mut it.is_met, true)) {
+        if self
+            .all
+            .get_mut(index)
+            .is_some_and(|it| !std::mem::replace(&mut it.is_established, true))
+        {
             self.met += 1;
             let wait = self.rng.part_of(INTERVAL);
             self.wake(index, now + wait);
@@ -266,7 +270,8 @@ impl Mocks {
     ) {
         let mock = self.all.get_mut(index).filter(|mock| !mock.is_dead);
         let Some((mock, (to, session))) = mock.zip(self.agent) else { return };
-        let bytes = seal(mock, &Receiver { session, key: None, pass: Pass::default() });
+        let bytes =
+            seal(mock, &Receiver { session, key: None, session_token: SessionToken::default() });
         self.outbox.extend(bytes.map(|bytes| (mock.addr, to, bytes)));
     }
 }

@@ -9,8 +9,8 @@ use crate::ident::{Incarnation, NodeId, SessionId};
 use crate::proto::rng::Rng;
 use crate::seal::{Ring, Sealer};
 use crate::wire::{
-    Cause, Echo, Finding, Heartbeat, Identity, Interval, Labels, List, Presence, Reason, SentAt,
-    Span,
+    Cause, Echo, Heartbeat, Identity, Interval, Labels, List, Presence, Reason, SentAt, Span,
+    WireState,
 };
 
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
@@ -27,7 +27,7 @@ pub(super) struct Mock {
     pub(super) identity: Identity,
     pub(super) addr: SocketAddr,
     pub(super) sealer: Sealer,
-    pub(super) is_met: bool,
+    pub(super) is_established: bool,
     pub(super) is_dead: bool,
     /// When the others found it dead.
     pub(super) down_at: Option<Timestamp>,
@@ -56,7 +56,7 @@ impl Mock {
             identity,
             addr: (Ipv4Addr::from_bits(FIRST.to_bits() + u32::from(index)), port).into(),
             sealer: Sealer::new(SessionId::from_bits(bits()), ring),
-            is_met: false,
+            is_established: false,
             is_dead: false,
             down_at: None,
             due: Timestamp::MAX,
@@ -74,7 +74,7 @@ impl Mock {
         let alive = self.identity.presence(self.addr, self.sealer.session());
         let Some(at) = self.down_at else { return Presence { lasted: age(now), ..alive } };
         let lasted = Span::of(now - at);
-        Presence { finding: Finding::Down, lasted, cause: Some(self.cause()), ..alive }
+        Presence { wire_state: WireState::Down, lasted, cause: Some(self.cause()), ..alive }
     }
 
     pub(super) fn cause(&self) -> Cause {

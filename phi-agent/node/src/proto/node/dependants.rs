@@ -30,7 +30,9 @@ impl Node {
         let ids = record.map_or(&[][..], |record| record.single_source.as_slice());
         let named = ids.iter().filter_map(|id| self.members.get(*id));
         // The source of a member that this node has not met is another host.
-        named.filter(|member| member.is_met() && member.state.liveness == Liveness::Up).collect()
+        named
+            .filter(|member| member.is_established() && member.state.liveness == Liveness::Up)
+            .collect()
     }
 
     /// Names the members that rest on one source in the record of this node.

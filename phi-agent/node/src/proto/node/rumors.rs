@@ -1,13 +1,13 @@
 //! Passes each rumor to the layer that it concerns.
 
-use crate::proto::detect::{Relays, accuse, hearsay};
+use crate::proto::detect::{Relays, accuse, relayed_vouch};
 use crate::proto::diagnose::cause;
 use crate::proto::membership::{Membership, claims, forget, learn, lookup};
 use crate::proto::send::Transport;
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Urgency};
-use crate::wire::extension::{Hearsay, Lookup, SharedProof};
+use crate::wire::extension::{Lookup, RelayedVouch, SharedProof};
 use crate::wire::{Rumor, Rumors};
 
 /// Handles all rumors of a message. One that is dropped does not stop the others.
@@ -47,8 +47,8 @@ fn on_rumor(
             lookup::correct(from.id, std::slice::from_ref(presence), members, net);
             learn::learn(from, presence, members, net)
         }
-        Rumor::Found { id, incarnation, finding } => {
-            let claim = State::told(*finding, *incarnation, net.cx.now);
+        Rumor::Found { id, incarnation, wire_state } => {
+            let claim = State::from_wire(*wire_state, *incarnation, net.cx.now);
             claims::on_found(from, *id, claim, members, net)
         }
         Rumor::Accusation(accusation) => accuse::on_accusation(from, accusation, members, net),
@@ -56,13 +56,13 @@ fn on_rumor(
             accuse::on_retraction(from, (*subject, *round), members, net)
         }
         Rumor::Vouch { subject, incarnation, age, heard } => {
-            if let Some(news) = Hearsay::in_rumor(rumor) {
-                return hearsay::on_hearsay(from, news, relays, members, net);
+            if let Some(news) = RelayedVouch::in_rumor(rumor) {
+                return relayed_vouch::on_relayed_vouch(from, news, relays, members, net);
             }
             accuse::on_vouch(from, (*subject, *incarnation), (*age, *heard), members, net)?;
             if let Some(heard) = heard {
-                let news = Hearsay::new(*subject, *incarnation, *age, *heard);
-                hearsay::pass_back(from, news, relays, members, net);
+                let news = RelayedVouch::new(*subject, *incarnation, *age, *heard);
+                relayed_vouch::pass_back(from, news, relays, members, net);
             }
             Ok(())
         }

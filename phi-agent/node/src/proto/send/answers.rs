@@ -22,7 +22,7 @@ pub(super) struct Answers {
     /// The last thing that came back. `None` before the first one.
     last: Option<SeedState>,
     /// What the driver knows.
-    told: Option<SeedState>,
+    last_reported: Option<SeedState>,
 }
 
 impl Answers {
@@ -47,16 +47,16 @@ impl Answers {
             _ if self.unanswered > silent => Some(SeedState::Silent),
             // A seed that was silent has not just restarted its agent.
             Some(SeedState::Refuses)
-                if self.refusals < REFUSED && self.told != Some(SeedState::Silent) =>
+                if self.refusals < REFUSED && self.last_reported != Some(SeedState::Silent) =>
             {
-                self.told
+                self.last_reported
             }
             last => last,
         };
-        if state == self.told {
+        if state == self.last_reported {
             return None;
         }
-        self.told = state;
+        self.last_reported = state;
         state
     }
 }

@@ -98,7 +98,7 @@ fn is_known_anyway(member: &Member, table: &Table, net: &Transport) -> bool {
         return contacts_all || age >= own_age;
     }
     if join::is_starting(age, cx) {
-        return contacts_all && member.is_met();
+        return contacts_all && member.is_established();
     }
     join::is_starting(own_age, cx) // it is news only to this node
 }
@@ -129,8 +129,8 @@ mod tests {
             if !is_forming {
                 sync::on_agreement(&mut net);
             }
-            let told = Presence { lasted: Span::of(Duration::from_secs(age_s)), ..presence(1) };
-            members.get_mut(id(1)).unwrap().learn_details(&told, None, net.cx.now);
+            let reported = Presence { lasted: Span::of(Duration::from_secs(age_s)), ..presence(1) };
+            members.get_mut(id(1)).unwrap().learn_details(&reported, None, net.cx.now);
             !is_known_anyway(members.get(id(1)).unwrap(), &members, &net)
         };
         assert!(!is_announced(100, true, 9, 5), "it greets all, however long that takes");

@@ -193,12 +193,12 @@ fn topic(rumor: &Rumor) -> Option<Topic> {
 mod tests {
     use super::*;
     use crate::ident::Incarnation;
-    use crate::wire::Finding;
+    use crate::wire::WireState;
 
     fn found(id: u32, start: u64) -> News {
         let (id, incarnation) = (NodeId::from_bits(id.into()), Incarnation::of_start(start));
         News {
-            rumor: Rumor::Found { id, incarnation, finding: Finding::Down },
+            rumor: Rumor::Found { id, incarnation, wire_state: WireState::Down },
             sources: Vec::new(),
         }
     }
@@ -226,12 +226,12 @@ mod tests {
     fn rumors_take_turns() {
         let mut gossip = Broadcasts::default();
         (0..200).for_each(|id| gossip.tell(found(id, 1), at(100)));
-        let mut told = BTreeSet::new();
+        let mut reported = BTreeSet::new();
         for _ in 0..6 {
-            told.extend(
+            reported.extend(
                 gossip.piggyback(at(1)).as_slice().iter().map(|rumor| format!("{rumor:?}")),
             );
         }
-        assert_eq!(told.len(), 200);
+        assert_eq!(reported.len(), 200);
     }
 }

@@ -31,7 +31,7 @@ pub(crate) fn contact(addr: SocketAddr, reason: Purpose, table: &Table, net: &mu
 pub(crate) fn has_joined_at_seed(table: &Table, net: &Transport) -> bool {
     let refuses = |seed| net.refusals.iter().any(|(by, _)| by == seed);
     let accepts = |seed| net.contacts.has_answered(seed) && !refuses(seed);
-    net.contacts.seeds().any(|seed| table.is_met_at(seed) || accepts(seed))
+    net.contacts.seeds().any(|seed| table.is_established_at(seed) || accepts(seed))
 }
 
 /// Says hello at all known addresses again, because this node has a new identity.
@@ -52,7 +52,7 @@ pub(crate) fn visit(addr: SocketAddr, net: &mut Transport) {
 /// Says hello at `addr` now, and does not repeat that. Returns false if no answer can be expected,
 /// because the address has been silent or belongs to a member that this node has met.
 pub(crate) fn try_once(addr: SocketAddr, table: &Table, net: &mut Transport) -> bool {
-    if table.is_met_at(addr) || net.contacts.is_silent(addr) {
+    if table.is_established_at(addr) || net.contacts.is_silent(addr) {
         return false;
     }
     // Otherwise a hello is on its way already, as to a seed.
@@ -65,7 +65,8 @@ pub(crate) fn try_once(addr: SocketAddr, table: &Table, net: &mut Transport) -> 
 /// Says hello at one of the addresses that wait for the budget.
 pub(crate) fn visit_next(table: &Table, net: &mut Transport) {
     let Some(addr) = net.contacts.dequeue(&mut net.cx.rng) else { return };
-    let is_member = table.all_at(addr).any(|member| member.is_present() && !member.is_met());
+    let is_member =
+        table.all_at(addr).any(|member| member.is_present() && !member.is_established());
     if !is_member && net.contacts.expire(addr, net.cx.now) {
         return;
     }
@@ -138,7 +139,7 @@ fn say_hello(addr: SocketAddr, table: &Table, net: &mut Transport) {
     let Some(reason) = net.contacts.reason(addr) else { return };
     net.cx.timers.cancel(Timer::Handshake(addr));
     // Where others report a new process, the old one may still seem to be there.
-    let wait = if reason != Purpose::Introduced && table.is_met_at(addr) {
+    let wait = if reason != Purpose::Introduced && table.is_established_at(addr) {
         net.contacts.on_settled(addr)
     } else {
         let backoff = net.start_handshake(addr);

@@ -42,8 +42,9 @@ pub(crate) fn choose(
         }
         chosen = net.cx.rng.draw(&mut observers, help.observers);
     }
-    let is_wanted =
-        |it: &Member| it.is_met() && is_other(it.id) && !chosen.contains(&it.id) && can_help(it);
+    let is_wanted = |it: &Member| {
+        it.is_established() && is_other(it.id) && !chosen.contains(&it.id) && can_help(it)
+    };
     chosen.extend(table.draw(help.random, &mut net.cx.rng, is_wanted));
     // The first vouch makes its sender the bridge. So these come last: the bridge must change now
     // and then, because a new member needs the word of two hubs.

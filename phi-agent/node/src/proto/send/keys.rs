@@ -39,7 +39,13 @@ pub(crate) struct UnknownKeys(VecDeque<UnknownKey>);
 
 impl UnknownKeys {
     /// Counts a datagram under a key that this node lacks.
-    pub(crate) fn note(&mut self, id: KeyId, from: SocketAddr, is_met: bool, now: Timestamp) {
+    pub(crate) fn note(
+        &mut self,
+        id: KeyId,
+        from: SocketAddr,
+        is_established: bool,
+        now: Timestamp,
+    ) {
         // In a large cluster, the senders of one key push each other out. So they share the time.
         let is_in_use = |key: &UnknownKey| now < key.last + UNUSED;
         let last_use = self.0.iter().rfind(|key| key.id == id);
@@ -48,7 +54,7 @@ impl UnknownKeys {
         let known = place.and_then(|place| self.0.remove(place));
         let count = known.map_or(0, |key| key.count) + 1;
         let refused_before = known.filter(is_in_use).and_then(|key| key.refused_since);
-        let refused_since = (!is_met).then(|| refused_before.unwrap_or(now));
+        let refused_since = (!is_established).then(|| refused_before.unwrap_or(now));
         if self.0.len() >= KEYS_MAX {
             self.0.pop_front();
         }
@@ -95,8 +101,13 @@ mod tests {
     fn the_age_of_a_key_outlives_its_senders_but_not_a_long_pause() {
         let at = |seconds: u16| Timestamp::ORIGIN + Duration::from_secs(seconds.into());
         let mut keys = UnknownKeys::default();
-        let mut note = |port, is_met, seconds| {
-            keys.note(KeyId::from_bits(1), ([10, 0, 0, 1], port).into(), is_met, at(seconds));
+        let mut note = |port, is_established, seconds| {
+            keys.note(
+                KeyId::from_bits(1),
+                ([10, 0, 0, 1], port).into(),
+                is_established,
+                at(seconds),
+            );
             keys.iter().last().map(|key| (key.since, key.refused_since)).unwrap()
         };
         for port in 1..=30 {

@@ -11,7 +11,7 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 use crate::seal::Receiver;
 use crate::wire::{
-    Finding, Gossip, Leave, List, Message, Probe, Query, Relay, Rumor, Rumors, Span, fit_rumors,
+    Gossip, Leave, List, Message, Probe, Query, Relay, Rumor, Rumors, Span, WireState, fit_rumors,
 };
 
 /// The room on a page, or for rumors that are sent at once (bytes): a datagram without its header,
@@ -23,7 +23,7 @@ pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transp
     let Some(member) = table.get(id) else { return };
     if let Some(tokens) = member.path.tokens {
         let key = member.seals.key();
-        let receiver = Receiver { session: member.session, key, pass: tokens.shown };
+        let receiver = Receiver { session: member.session, key, session_token: tokens.shown };
         return net.cx.outbox.send(member.path.source, &receiver, message);
     }
     // Another member that is gone may never have been there.
@@ -80,8 +80,8 @@ pub(crate) fn send_query(id: NodeId, subject: NodeId, table: &Table, net: &mut T
 pub(crate) fn send_leave(id: NodeId, table: &Table, net: &mut Transport) {
     let Some(leaving) = net.cx.me.leaving() else { return };
     let back_within = leaving.back_within().map(Span::of);
-    let farewell = net.cx.leave_token(back_within.is_some());
-    let leave = Leave { incarnation: net.cx.me.incarnation(), back_within, farewell };
+    let leave_token = net.cx.leave_token(back_within.is_some());
+    let leave = Leave { incarnation: net.cx.me.incarnation(), back_within, leave_token };
     send(id, Message::Leave(leave), table, net);
 }
 
@@ -128,7 +128,7 @@ pub(crate) fn send_probe_with(id: NodeId, rumors: Rumors, table: &Table, net: &m
 pub(crate) fn send_search(id: NodeId, table: &Table, net: &mut Transport) {
     send_probe(id, table, net);
     // If it has started again, it cannot open what was sealed for its last process.
-    let gone = table.get(id).filter(|member| !member.is_present() && member.is_met());
+    let gone = table.get(id).filter(|member| !member.is_present() && member.is_established());
     if let Some(addr) = gone.map(|member| member.path.source)
         && net.cx.outbox.sealer().ring().sealing().is_key()
     {
@@ -162,6 +162,6 @@ pub(crate) fn tell_alive(
     table: &Table,
     net: &mut Transport,
 ) {
-    let finding = Finding::Alive;
-    send_rumor(to, Rumor::Found { id, incarnation, finding }, table, net);
+    let wire_state = WireState::Alive;
+    send_rumor(to, Rumor::Found { id, incarnation, wire_state }, table, net);
 }

@@ -18,7 +18,7 @@ use crate::proto::config::Safeguard;
 use crate::proto::state::Liveness;
 use crate::proto::table::digest::{self, Parts};
 use crate::proto::table::{Member, Table};
-use crate::wire::{Finding, Message, PRESENCES_MAX, Page, Presence, fit_page};
+use crate::wire::{Message, PRESENCES_MAX, Page, Presence, WireState, fit_page};
 
 /// Returns the most pages of one section that are sent at once. A table with few labels fits whole,
 /// up to about 3,000 members, which `.ci/full mocks` needs in order to list 1,000 within a second.
@@ -28,7 +28,7 @@ pub(crate) fn burst_max(members: usize) -> usize {
 
 /// Returns whether no members that are away or down follow after this page.
 pub(super) fn ends_absent(page: &Page) -> bool {
-    page.members.as_slice().last().is_none_or(|last| last.finding == Finding::Alive)
+    page.members.as_slice().last().is_none_or(|last| last.wire_state == WireState::Alive)
 }
 
 /// Answers a pull. The caller has checked the budget for the first page.

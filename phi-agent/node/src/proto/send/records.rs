@@ -15,7 +15,8 @@ pub(crate) fn send(id: NodeId, packet: &Packet, table: &Table, net: &mut Transpo
     let Some((member, tokens)) = table.get(id).and_then(|it| Some((it, it.path.tokens?))) else {
         return;
     };
-    let to = Receiver { session: member.session, key: member.seals.key(), pass: tokens.shown };
+    let to =
+        Receiver { session: member.session, key: member.seals.key(), session_token: tokens.shown };
     net.cx.outbox.send_records(member.path.source, &to, packet);
 }
 

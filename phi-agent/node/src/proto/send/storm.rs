@@ -70,7 +70,7 @@ pub(crate) fn pass_on(
         return false;
     }
     // The other seeds have the same crowd at their door.
-    let has_time = |it: &Member| it.is_met() && !net.contacts.is_seed(it.path.source);
+    let has_time = |it: &Member| it.is_established() && !net.contacts.is_seed(it.path.source);
     let Some(member) = table.draw(1, &mut net.cx.rng, has_time).pop() else { return false };
     // The address is not proven, so forged Hellos must not cause more than a table does.
     if !net.budget.take_datagram(false, now) {
@@ -95,7 +95,7 @@ pub(crate) fn on_introduction(
     if net.addresses.free_at(now) > now {
         return Err(DropReason::Busy);
     }
-    if !table.is_met_at(joiner) && net.contacts.add(joiner, Purpose::Unproven, now) {
+    if !table.is_established_at(joiner) && net.contacts.add(joiner, Purpose::Unproven, now) {
         net.start_handshake(joiner);
     }
     Ok(())

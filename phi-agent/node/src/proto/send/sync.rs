@@ -50,7 +50,7 @@ fn compare_without_heartbeats(table: &Table, net: &mut Transport) {
         }
         Some(_) => Vec::new(),
         None if net.join.has_agreed_lately(&net.cx) => Vec::new(),
-        None => table.draw(1, &mut net.cx.rng, Member::is_met),
+        None => table.draw(1, &mut net.cx.rng, Member::is_established),
     };
     for source in sources {
         pull(source, net);
@@ -66,7 +66,8 @@ fn is_bridge_pull_due(members: usize, beat: u64) -> bool {
 /// Asks one more member for its whole table, until a few have answered since the start.
 fn read_another(table: &Table, net: &mut Transport) {
     if net.join.wants_tables() {
-        let is_unread = |member: &Member| member.is_met() && net.join.wants_table_of(member.id);
+        let is_unread =
+            |member: &Member| member.is_established() && net.join.wants_table_of(member.id);
         for id in table.draw(1, &mut net.cx.rng, is_unread) {
             pull(id, net);
         }
@@ -172,12 +173,12 @@ mod tests {
 
     use super::*;
     use crate::proto::fixture::*;
-    use crate::wire::{Finding, Presence};
+    use crate::wire::{Presence, WireState};
 
     /// Returns how many living and dead members answer a pull whose hashes are changed like this.
     fn answer(change: fn(u32) -> u32) -> [usize; 2] {
         let (mut members, mut net) = layers(3);
-        let dead = Presence { finding: Finding::Down, ..presence(7) };
+        let dead = Presence { wire_state: WireState::Down, ..presence(7) };
         members.admit(&dead, dead.addr, None, &mut net).unwrap();
         let table = Digest(members.digest(FIRST).0.map(change));
         on_pull(from(1), &Pull { incarnation: FIRST, table }, &members, &mut net).unwrap();
@@ -185,7 +186,7 @@ mod tests {
         for message in drain(&mut net).0 {
             let Message::Page(page) = message else { continue };
             for member in page.members.as_slice() {
-                counts[usize::from(member.finding == Finding::Down)] += 1;
+                counts[usize::from(member.wire_state == WireState::Down)] += 1;
             }
         }
         counts

@@ -26,7 +26,7 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing::{self, Permille};
 use crate::proto::watch::Watch;
 use crate::seal::Receiver;
-use crate::wire::{Pass, Refusal, Rumor, Rumors, extension};
+use crate::wire::{Refusal, Rumor, Rumors, SessionToken, extension};
 
 /// Rumors on their way, addresses that get hellos, and the limits on all that a node sends.
 #[derive(Debug)]
@@ -224,7 +224,7 @@ impl Transport {
     /// A busy seed may pass the hello of a joining node on to another member.
     fn send_hello(&mut self, addr: SocketAddr, key: KeyId, is_joiner: bool) {
         let session = SessionId::from_bits(0); // not known yet
-        let receiver = Receiver { session, key: Some(key), pass: Pass::default() };
+        let receiver = Receiver { session, key: Some(key), session_token: SessionToken::default() };
         let hello = extension::hello(self.cx.me.config().cluster.clone(), is_joiner);
         self.cx.outbox.send(addr, &receiver, hello);
     }

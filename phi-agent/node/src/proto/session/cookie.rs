@@ -14,7 +14,7 @@ use phi_core::Timestamp;
 
 use crate::ident::{NodeId, SessionId};
 use crate::proto::leave_token::{first_half, keyed};
-use crate::wire::{Farewell, Pass, Proof};
+use crate::wire::{Cookie, LeaveToken, SessionToken};
 
 /// The length of a time slot. A cookie is valid for one to two of them.
 const SLOT: Duration = Duration::from_mins(1);
@@ -35,14 +35,14 @@ impl CookieSecret {
     }
 
     /// Returns the challenge for `session` at `addr`.
-    pub(crate) fn challenge(&self, addr: SocketAddr, session: SessionId, now: Timestamp) -> Proof {
+    pub(crate) fn challenge(&self, addr: SocketAddr, session: SessionId, now: Timestamp) -> Cookie {
         self.of_slot(addr, session, slot(now))
     }
 
     /// Returns whether this node gave `cookie` to `session` at `addr` recently.
     pub(crate) fn accepts(
         &self,
-        cookie: Proof,
+        cookie: Cookie,
         addr: SocketAddr,
         session: SessionId,
         now: Timestamp,
@@ -54,26 +54,26 @@ impl CookieSecret {
     }
 
     /// Returns the leave token of a session that follows the one of this process at `now`.
-    pub(crate) fn next_session(&self, now: Timestamp) -> Farewell {
+    pub(crate) fn next_session(&self, now: Timestamp) -> LeaveToken {
         let hash = keyed(&self.0, &[b"next session", &now.as_nanos().to_be_bytes()]);
-        Farewell(first_half(&hash))
+        LeaveToken(first_half(&hash))
     }
 
     /// Returns what `session` at `addr` shows this node, once both have proved themselves.
-    pub(crate) fn session_token(&self, addr: SocketAddr, session: SessionId) -> Pass {
+    pub(crate) fn session_token(&self, addr: SocketAddr, session: SessionId) -> SessionToken {
         // No time slot has this number, so a session token tells nothing about any cookie.
-        let Proof(bytes) = self.of_slot(addr, session, u64::MAX);
-        Pass(bytes.first_chunk().copied().unwrap_or_default())
+        let Cookie(bytes) = self.of_slot(addr, session, u64::MAX);
+        SessionToken(bytes.first_chunk().copied().unwrap_or_default())
     }
 
     /// Returns a new id, and the leave token of a new session, for a node that had the id `old`.
-    pub(crate) fn identity_after(&self, old: NodeId) -> (NodeId, Farewell) {
+    pub(crate) fn identity_after(&self, old: NodeId) -> (NodeId, LeaveToken) {
         let old = old.to_bits().to_be_bytes();
         let bits = |label: &[u8]| first_half(&keyed(&self.0, &[label, &old]));
-        (NodeId::from_bits(u128::from_be_bytes(bits(b"id"))), Farewell(bits(b"farewell")))
+        (NodeId::from_bits(u128::from_be_bytes(bits(b"id"))), LeaveToken(bits(b"farewell")))
     }
 
-    fn of_slot(&self, addr: SocketAddr, session: SessionId, slot: u64) -> Proof {
+    fn of_slot(&self, addr: SocketAddr, session: SessionId, slot: u64) -> Cookie {
         // One socket may see an IPv4 address in both forms.
         let ip = match addr {
             SocketAddr::V4(addr) => addr.ip().to_ipv6_mapped(),
@@ -85,7 +85,7 @@ impl CookieSecret {
             &session.to_bits().to_be_bytes(),
             &slot.to_be_bytes(),
         ];
-        Proof(first_half(&keyed(&self.0, &parts)))
+        Cookie(first_half(&keyed(&self.0, &parts)))
     }
 }
 

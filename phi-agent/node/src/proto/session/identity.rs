@@ -82,7 +82,7 @@ pub(crate) fn on_denied(
     net: &mut Transport,
 ) {
     // A liar could name any number of addresses where it denies.
-    let is_trusted = members.is_met_at(by) || net.contacts().is_named_by_user(by);
+    let is_trusted = members.is_established_at(by) || net.contacts().is_named_by_user(by);
     // A member that has chosen the other process never meets this one, so it is enough to know it.
     let is_known = members.all_at(by).any(Member::is_present);
     if !(is_trusted || is_known && (!is_first || sessions.denials.has_waited(net.cx.now))) {
@@ -90,12 +90,14 @@ pub(crate) fn on_denied(
     }
     sessions.denials.add(by, is_first, net.cx.now);
     // Few members send heartbeats to this node, so it must ask for the others that would deny it.
-    let may_answer = |it: &Member| it.is_met() && !sessions.denials.contains(it.path.source);
+    let may_answer =
+        |it: &Member| it.is_established() && !sessions.denials.contains(it.path.source);
     for id in members.draw(2, &mut net.cx.rng, may_answer) {
         sync::pull(id, net);
     }
-    let accepts =
-        |member: &&Member| member.is_met() && !sessions.denials.contains(member.path.source);
+    let accepts = |member: &&Member| {
+        member.is_established() && !sessions.denials.contains(member.path.source)
+    };
     let accepting = members.neighbours().filter(accepts).count();
     if sessions.denials.decide(accepting, net.cx.now) {
         become_new(sessions, members, net);
@@ -107,9 +109,9 @@ pub(crate) fn on_denied(
 /// Gives this node a new id and a new session. It joins again at once.
 fn become_new(sessions: &mut Sessions, members: &mut Membership, net: &mut Transport) {
     let old = net.cx.me.id();
-    let (id, farewell) = sessions.secret.identity_after(old);
+    let (id, leave_token) = sessions.secret.identity_after(old);
     net.cx.me.rename(id);
-    net.cx.begin_session(farewell);
+    net.cx.begin_session(leave_token);
     net.on_new_identity();
     sessions.denials = Denials::after_renewal(net.cx.now);
     log!(

@@ -22,7 +22,7 @@ mod tests {
     use super::*;
     use crate::proto::fixture::*;
     use crate::proto::send::{hello, repair};
-    use crate::wire::{Challenge, Datagram, Message, Pass, Proof};
+    use crate::wire::{Challenge, Cookie, Datagram, Message, SessionToken};
 
     #[test]
     fn a_slow_challenge_still_draws_one_join() {
@@ -31,11 +31,11 @@ mod tests {
         hello::visit(peer.addr, &mut net);
         repair::proceed(&members, &mut net);
         net.cx.now = NOW + std::time::Duration::from_secs(40);
-        let challenge = Challenge { proof: Proof([7; 16]) };
+        let challenge = Challenge { cookie: Cookie([7; 16]) };
         let datagram = Datagram {
             session: peer.session,
             sequence: 1,
-            pass: Pass::default(),
+            session_token: SessionToken::default(),
             message: Message::Challenge(challenge),
         };
         let bytes = datagram.encode().expect("short");

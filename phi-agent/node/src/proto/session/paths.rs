@@ -117,7 +117,7 @@ impl Paths {
 
 /// Returns the member whose process this is, if this node has met it at any address.
 fn met(from: UnauthenticatedPeer, table: &Table) -> Option<&Member> {
-    table.get(table.owner(from.header.session)?).filter(|member| member.is_met())
+    table.get(table.owner(from.header.session)?).filter(|member| member.is_established())
 }
 
 /// Returns whether this is just another address of a member whose known one works.
@@ -141,7 +141,7 @@ pub(super) fn is_new_path(from: UnauthenticatedPeer, table: &Table, cx: &Context
 /// Returns whether the sender of a Welcome can tell that this node has moved. A new acquaintance
 /// may only see it on another network than the neighbours do.
 pub(super) fn can_see_move(from: UnauthenticatedPeer, table: &Table, cx: &Context) -> bool {
-    let is_other = |member: &Member| member.is_met() && member.path.source != from.addr;
+    let is_other = |member: &Member| member.is_established() && member.path.source != from.addr;
     met(from, table).is_some_and(|member| cx.since(member.path.introduced) >= JUST_MET)
         || cx.health.standing().0 != Standing::Connected
         || !table.neighbours().any(is_other)

@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use crate::proto::context::Context;
 use crate::seal::Receiver;
-use crate::wire::{Header, Message, Pass};
+use crate::wire::{Header, Message, SessionToken};
 
 /// Where an unauthenticated peer's datagram came from.
 #[derive(Clone, Copy, Debug)]
@@ -20,7 +20,7 @@ impl UnauthenticatedPeer {
     /// Sends an answer, under the key of what it answers.
     pub(super) fn answer(self, message: Message, cx: &mut Context) {
         let Header { session, key, .. } = self.header;
-        let receiver = Receiver { session, key: Some(key), pass: Pass::default() };
+        let receiver = Receiver { session, key: Some(key), session_token: SessionToken::default() };
         cx.outbox.send(self.addr, &receiver, message);
     }
 }

@@ -198,7 +198,7 @@ impl Search {
         table: &Table,
         net: &mut Transport,
     ) {
-        let is_taken = table.is_met_at(addr) || net.cx.me.local_addr() == Some(addr);
+        let is_taken = table.is_established_at(addr) || net.cx.me.local_addr() == Some(addr);
         if !is_taken && net.may_try_unverified(addr) {
             self.try_at(addr, member, net);
         }
@@ -236,7 +236,7 @@ fn is_broken(watch: &Watch) -> bool {
 
 fn is_reached(member: &Member) -> bool {
     member.state.liveness == Liveness::Up
-        && member.is_met()
+        && member.is_established()
         && !member.active_watch().is_some_and(is_broken)
 }
 

@@ -28,7 +28,9 @@ use crate::proto::table::{Sender, Table};
 use crate::proto::timing;
 use crate::seal::Ring;
 use crate::wire::record::Packet;
-use crate::wire::{Envelope, Header, Kind, Message, Pass, Proof, Refusal, Refused, is_records};
+use crate::wire::{
+    Cookie, Envelope, Header, Kind, Message, Refusal, Refused, SessionToken, is_records,
+};
 
 /// The members that are asked about a new key in one beat. So a reload is no flood.
 const TRIED_AT_ONCE: usize = 8;
@@ -121,7 +123,7 @@ fn sender(addr: SocketAddr, envelope: &Envelope<'_>, table: &Table) -> Option<No
     let member = table.sender(envelope.header.session, addr)?;
     let is_it = envelope.header.key.is_key()
         || !envelope.header.kind.is_handshake()
-            && member.path.tokens.is_some_and(|tokens| tokens.expected == envelope.pass);
+            && member.path.tokens.is_some_and(|tokens| tokens.expected == envelope.session_token);
     is_it.then_some(member.id)
 }
 
@@ -196,8 +198,8 @@ fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Tra
         return; // a hello also tries old keys, but this member has a common one
     }
     let sender = table.sender(header.session, addr);
-    let is_met = sender.is_some() && !header.kind.is_handshake();
-    net.unknown_keys.note(header.key, addr, is_met, net.cx.now);
+    let is_established = sender.is_some() && !header.kind.is_handshake();
+    net.unknown_keys.note(header.key, addr, is_established, net.cx.now);
     let Some(member) = sender else {
         // The operator named this address, or a member was there: there is no key in common.
         if net.contacts().is_named_by_user(addr) {
@@ -212,8 +214,8 @@ fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Tra
     };
     let (id, shown) = (member.id, member.path.tokens.map(|tokens| tokens.shown));
     if net.may(Limit::UnknownKey, id, timing::UNKNOWN_KEY) {
-        let proof = cookie_of(shown.unwrap_or_default());
-        let refused = Refused { proof, reason: Refusal::UnknownKey, known: None };
+        let cookie = cookie_of(shown.unwrap_or_default());
+        let refused = Refused { cookie, reason: Refusal::UnknownKey, known: None };
         messages::send(id, Message::Refused(refused), table, net);
     }
 }
@@ -227,7 +229,7 @@ pub(crate) fn on_key_refused(
 ) -> Result<(), DropReason> {
     let member = members.sender(from.header.session, from.addr);
     let member = member.filter(|member| {
-        member.path.tokens.is_some_and(|tokens| cookie_of(tokens.expected) == refused.proof)
+        member.path.tokens.is_some_and(|tokens| cookie_of(tokens.expected) == refused.cookie)
     });
     let id = member.ok_or(DropReason::Unproven)?.id;
     if let Some(mut member) = members.get_mut(id) {
@@ -237,8 +239,8 @@ pub(crate) fn on_key_refused(
 }
 
 /// Returns the cookie that only the member with this session token can give, also in plaintext.
-fn cookie_of(Pass(pass): Pass) -> Proof {
-    let mut proof = [0; 16];
-    proof.iter_mut().zip(pass).for_each(|(place, byte)| *place = byte);
-    Proof(proof)
+fn cookie_of(SessionToken(session_token): SessionToken) -> Cookie {
+    let mut cookie = [0; 16];
+    cookie.iter_mut().zip(session_token).for_each(|(place, byte)| *place = byte);
+    Cookie(cookie)
 }

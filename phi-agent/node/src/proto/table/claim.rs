@@ -16,7 +16,7 @@ pub(crate) struct Claims {
     pub(crate) is_confirmed: bool,
     /// Whether its address was taken from a source that may be the only one to reach it. Only a
     /// handshake ends that, or a second source for a later process.
-    pub(crate) is_addr_hearsay: bool,
+    pub(crate) is_addr_unconfirmed: bool,
     /// Whether this node has ever listed it as up or suspect, or remembers it from its disk.
     pub(crate) exists: bool,
     /// Whether another member has heard it since this node started.
@@ -28,7 +28,7 @@ pub(crate) struct Claims {
     /// What others say about it, while it can still answer. Like `word`, it is large and rare.
     pub(super) unconfirmed_claim: Option<Box<UnconfirmedClaim>>,
     /// Since when it is in this other state, according to others.
-    pub(super) told_since: Option<(Incarnation, Liveness, Age)>,
+    pub(super) reported_since: Option<(Incarnation, Liveness, Age)>,
     /// What the last other member said about it, while it is not known to exist.
     pub(super) word: Option<Box<(State, NodeId)>>,
     /// Another process wants to take its place.
@@ -56,7 +56,7 @@ pub(crate) enum Urgency {
     /// The verdict is new, but this node does not know on which side its source is.
     Recent,
     /// The verdict is new, and comes from this side of every partition.
-    Verdict,
+    VoteResult,
 }
 
 /// The member that sent a message.

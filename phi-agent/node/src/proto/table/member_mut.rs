@@ -42,7 +42,7 @@ impl MemberMut<'_> {
         cause_mut => cause: Option<Cause>,
         heard_again_mut => since_verdict.heard_again: Option<Timestamp>,
         unconfirmed_claim_mut => claims.unconfirmed_claim: Option<Box<UnconfirmedClaim>>,
-        is_addr_hearsay_mut => claims.is_addr_hearsay: bool,
+        is_addr_unconfirmed_mut => claims.is_addr_unconfirmed: bool,
         is_addr_unverified_mut => path.is_addr_unverified: bool,
         is_confirmed_mut => claims.is_confirmed: bool,
         is_translated_mut => path.is_translated: bool,
@@ -87,11 +87,11 @@ impl MemberMut<'_> {
 
     pub(crate) fn learn_details(
         &mut self,
-        told: &Presence,
+        reported: &Presence,
         source: Option<NodeId>,
         now: Timestamp,
     ) {
-        self.0.learn_details(told, source, now);
+        self.0.learn_details(reported, source, now);
     }
 
     /// Records that its host has refused the question that checks a verdict.

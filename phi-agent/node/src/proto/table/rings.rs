@@ -22,11 +22,11 @@ use crate::proto::rng::Rng;
 #[derive(Clone, Debug)]
 pub(crate) struct Rings {
     /// Each one is sorted.
-    rings: Vec<Vec<Place>>,
+    rings: Vec<Vec<RingPosition>>,
 }
 
 /// The place of a member on a ring.
-type Place = (u64, NodeId);
+type RingPosition = (u64, NodeId);
 
 /// The direction of a walk.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -4,7 +4,7 @@ use phi_core::Timestamp;
 
 use crate::ident::KeyId;
 use crate::seal::{Sealer, Window};
-use crate::wire::{Header, Pass};
+use crate::wire::{Header, SessionToken};
 
 /// The keys that a member and this node use, and what has arrived from its process.
 #[derive(Clone, Debug, Default)]
@@ -22,9 +22,9 @@ pub(crate) struct Seals {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SessionTokens {
     /// What this node shows the member.
-    pub(crate) shown: Pass,
+    pub(crate) shown: SessionToken,
     /// What the member shows this node.
-    pub(crate) expected: Pass,
+    pub(crate) expected: SessionToken,
 }
 
 impl Seals {

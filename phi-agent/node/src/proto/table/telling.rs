@@ -7,7 +7,7 @@ use super::member::Member;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::io::{Change, Event, EventDetail};
 use crate::proto::state::{Liveness, State};
-use crate::wire::{Cause, Finding, Presence, Reason, Span};
+use crate::wire::{Cause, Presence, Reason, Span, WireState};
 
 /// How the process of a member is known to have ended, as opposed to being silent.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -71,8 +71,11 @@ impl Member {
         let gone_for = || (self.history.account != Account::Unknown).then(|| self.lasted(now));
         let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
         // Otherwise the disk of this node would be the second source after a restart.
-        let placed =
-            if self.claims.is_addr_hearsay { Presence::SINGLE_SOURCE } else { self.path.placed };
+        let placed = if self.claims.is_addr_unconfirmed {
+            Presence::SINGLE_SOURCE
+        } else {
+            self.path.placed
+        };
         let presence = Presence {
             id: self.id,
             name: self.name.clone(),
@@ -82,7 +85,7 @@ impl Member {
             interval: self.interval,
             labels: self.labels.clone(),
             placed,
-            finding: self.state.finding(now),
+            wire_state: self.state.wire_state(now),
             lasted: Span::of(lasted.unwrap_or_default()),
             cause: self.known_cause().cloned(),
         };
@@ -104,34 +107,36 @@ impl Member {
     /// Takes over the age and the cause from what `source` says about the same state.
     pub(crate) fn learn_details(
         &mut self,
-        told: &Presence,
+        reported: &Presence,
         source: Option<NodeId>,
         now: Timestamp,
     ) {
-        let told_state = State::told(told.finding, told.incarnation, now);
-        let is_same = self.state.incarnation == told.incarnation
+        let told_state = State::from_wire(reported.wire_state, reported.incarnation, now);
+        let is_same = self.state.incarnation == reported.incarnation
             && self.state.liveness == told_state.liveness;
         if is_same {
-            self.cause = self.cause.take().or_else(|| told.cause.clone());
+            self.cause = self.cause.take().or_else(|| reported.cause.clone());
         }
-        if told.lasted == Span::default() {
+        if reported.lasted == Span::default() {
             return;
         }
-        if told.finding == Finding::Alive {
-            self.learn_launch(told, source, now);
+        if reported.wire_state == WireState::Alive {
+            self.learn_launch(reported, source, now);
             return;
         }
         if !is_same {
             // This node may ask the member first. If it believes it later, this is what happened.
-            let since = Age { was: told.lasted.get(), then: now };
-            self.claims.told_since = Some((told.incarnation, told_state.liveness, since));
-            if told.finding == Finding::Down && self.state.incarnation == told.incarnation {
-                self.cause = told.cause.clone().or_else(|| self.cause.take());
+            let since = Age { was: reported.lasted.get(), then: now };
+            self.claims.reported_since = Some((reported.incarnation, told_state.liveness, since));
+            if reported.wire_state == WireState::Down
+                && self.state.incarnation == reported.incarnation
+            {
+                self.cause = reported.cause.clone().or_else(|| self.cause.take());
             }
             return;
         }
         let known_for = now - self.since;
-        let before = told.lasted.get().saturating_sub(known_for);
+        let before = reported.lasted.get().saturating_sub(known_for);
         if self.history.account < Account::Others
             || self.history.account == Account::Others && before > self.before
         {
@@ -140,11 +145,11 @@ impl Member {
     }
 
     /// Takes over since when the process runs. The member itself knows best.
-    fn learn_launch(&mut self, told: &Presence, source: Option<NodeId>, now: Timestamp) {
-        let start = told.incarnation.start;
+    fn learn_launch(&mut self, reported: &Presence, source: Option<NodeId>, now: Timestamp) {
+        let start = reported.incarnation.start;
         let known = self.history.launch.map(|(start, _)| start);
         if known < Some(start) || known == Some(start) && source == Some(self.id) {
-            self.history.launch = Some((start, Age { was: told.lasted.get(), then: now }));
+            self.history.launch = Some((start, Age { was: reported.lasted.get(), then: now }));
         }
     }
 

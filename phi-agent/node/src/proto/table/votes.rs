@@ -49,7 +49,7 @@ pub(crate) struct Procedure {
 
 /// What the voters say.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Verdict {
+pub(crate) enum VoteResult {
     /// The member is down.
     Down,
     /// There is no majority yet. If the wait has an end, the member will be down then.
@@ -142,28 +142,28 @@ impl Votes {
         voters: &BTreeSet<NodeId>,
         procedure: Procedure,
         now: Timestamp,
-    ) -> Verdict {
+    ) -> VoteResult {
         let charges = self.against(incarnation, now);
         let counted: Vec<Charge> = charges
             .filter(|(accuser, _)| voters.contains(accuser))
             .map(|(_, charge)| charge)
             .collect();
-        let undecided = Verdict::Open(Wait::open(WaitReason::Votes));
+        let undecided = VoteResult::Open(Wait::open(WaitReason::Votes));
         // Votes count, not reasons: each observer has checked its own.
         if voters.len() > 1 {
             let is_majority = 2 * counted.len() > voters.len();
             let is_enough = is_majority || !procedure.needs_majority && !counted.is_empty();
-            return if is_enough { Verdict::Down } else { undecided };
+            return if is_enough { VoteResult::Down } else { undecided };
         }
         let Some(charge) = counted.first() else { return undecided };
         match charge.grounds {
-            Grounds::Refused => Verdict::Down,
+            Grounds::Refused => VoteResult::Down,
             // With two members, it may as well be the voter that cannot be heard.
-            Grounds::Deaf => Verdict::Open(Wait::open(WaitReason::SoleVoterDeaf)),
+            Grounds::Deaf => VoteResult::Open(Wait::open(WaitReason::SoleVoterDeaf)),
             Grounds::Silent | Grounds::Frozen => {
                 let wait =
                     Wait::lasting(procedure.sole_voter_wait, charge.since, WaitReason::SoleVoter);
-                if wait.is_over(now) { Verdict::Down } else { Verdict::Open(wait) }
+                if wait.is_over(now) { VoteResult::Down } else { VoteResult::Open(wait) }
             }
         }
     }
@@ -235,14 +235,14 @@ mod tests {
         }
         assert_eq!(
             verdict(&votes, 4, 10),
-            Verdict::Open(Wait::open(WaitReason::Votes)),
+            VoteResult::Open(Wait::open(WaitReason::Votes)),
             "two of four are no majority"
         );
-        assert_eq!(verdict(&votes, 3, 10), Verdict::Down);
+        assert_eq!(verdict(&votes, 3, 10), VoteResult::Down);
         assert_eq!(
             verdict(&votes, 1, 10),
-            Verdict::Open(Wait { until: at(60), reason: WaitReason::SoleVoter })
+            VoteResult::Open(Wait { until: at(60), reason: WaitReason::SoleVoter })
         );
-        assert_eq!(verdict(&votes, 1, 60), Verdict::Down);
+        assert_eq!(verdict(&votes, 1, 60), VoteResult::Down);
     }
 }

@@ -50,7 +50,7 @@ pub(crate) struct Warnings {
     /// Doubts have their own, so that they cannot use up that of the warnings.
     doubt_budget: Budget,
     /// For each neighbour in doubt, the probe after which this node last told the other observers.
-    doubts_told: BTreeMap<NodeId, Timestamp>,
+    doubts_sent: BTreeMap<NodeId, Timestamp>,
     history: History,
 }
 
@@ -181,7 +181,7 @@ impl Warnings {
         self.notices.retain(|id, notice| {
             notice.is_kept(now) || table.get(*id).is_some_and(|it| notice.raises_level(it, now))
         });
-        self.doubts_told.retain(|id, _| table.watch(*id).and_then(Watch::probing).is_some());
+        self.doubts_sent.retain(|id, _| table.watch(*id).and_then(Watch::probing).is_some());
     }
 
     /// Records the end of a warning about `member`, if it has ended without an all-clear.
@@ -225,7 +225,7 @@ impl Warnings {
     ) {
         let Some(watch) = member.active_watch() else { return };
         let Some(probed_at) = watch.probing().map(Probing::last_sent_at) else { return };
-        if self.doubts_told.insert(member.id, probed_at) == Some(probed_at) {
+        if self.doubts_sent.insert(member.id, probed_at) == Some(probed_at) {
             return;
         }
         let doubt = Notice::issue(member, NoteKind::Doubt, 0, watch.signs.last(), net.cx.now);

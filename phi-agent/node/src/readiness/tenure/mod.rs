@@ -1,13 +1,13 @@
-//! Decides whether the member of a `Cluster` has its place, so that it may own work.
+//! Decides whether the member of a `Cluster` has a tenure, so that it may own work.
 //!
 //! A member cannot wait to be told of a verdict: that news comes late, or not at all. And after a
 //! partition, the members of the majority are told too. So each member judges itself, and gives up
-//! its place a little before the others would take it. Only a member that hears the others, but is
+//! its tenure a little before the others would take it. Only a member that hears the others, but is
 //! not heard, goes by what they tell it.
 //!
 //! The program can add [`Conditions`]. They only ever take a tenure away, and never the list.
 
-mod place;
+mod admission;
 mod quorum;
 
 use std::collections::BTreeSet;
@@ -20,7 +20,7 @@ use crate::ident::{Name, NodeId};
 use crate::proto::{BACKOFF_MAX, Majority, Node, Suspicion};
 use crate::wire::record::Content;
 use crate::wire::service::ServiceState;
-use place::{Facts, Place};
+use admission::{Admission, Facts};
 use quorum::QuorumWatch;
 
 /// A running cluster finds its seed within this time. The second covers the jitter of the hellos.
@@ -41,10 +41,10 @@ pub(crate) struct Conditions {
 
 #[derive(Debug)]
 pub(crate) struct TenureWatch {
-    /// The place by the majority alone. The list depends on it.
-    in_majority: Place,
-    /// The place by all conditions. The tenure depends on it.
-    place: Place,
+    /// The admission by the majority alone. The list depends on it.
+    in_majority: Admission,
+    /// The admission by all conditions. The tenure depends on it.
+    admission: Admission,
     /// If so, it may be the only seed of a running cluster, which has not found it yet.
     has_seeds: bool,
     quorum: Option<QuorumWatch>,
@@ -62,8 +62,8 @@ pub(crate) struct TenureWatch {
 impl TenureWatch {
     pub(crate) fn new(has_seeds: bool) -> Self {
         Self {
-            in_majority: Place::default(),
-            place: Place::default(),
+            in_majority: Admission::default(),
+            admission: Admission::default(),
             has_seeds,
             quorum: None,
             services: BTreeSet::new(),
@@ -79,7 +79,7 @@ impl TenureWatch {
         self.services.clone_from(&conditions.services);
         if !self.services.is_empty() {
             // The others keep this member's work until they see its services.
-            self.place.set_head_start(SPREADS_WITHIN);
+            self.admission.set_head_start(SPREADS_WITHIN);
         }
     }
 
@@ -87,8 +87,8 @@ impl TenureWatch {
         self.has_seeds = has_any;
     }
 
-    pub(crate) fn has_place(&self) -> bool {
-        self.place.is_held()
+    pub(crate) fn has_tenure(&self) -> bool {
+        self.admission.is_held()
     }
 
     /// Returns whether a program would take old values for those of the majority.
@@ -98,22 +98,22 @@ impl TenureWatch {
 
     /// Returns whether the next update will end the tenure because of a service.
     pub(crate) fn has_lost_service(&self, node: &Node) -> bool {
-        self.has_place() && self.missing_service(node).is_some()
+        self.has_tenure() && self.missing_service(node).is_some()
     }
 
     pub(crate) const fn runs_until(&self) -> Timestamp {
         self.runs_until
     }
 
-    /// Returns when the node must ask other members, or time alone can change the place.
+    /// Returns when the node must ask other members, or time alone can change an admission.
     pub(crate) fn due_at(&self) -> Timestamp {
         let quorum = self.quorum.as_ref().map_or(Timestamp::MAX, QuorumWatch::due_at);
-        self.in_majority.due_at().min(self.place.due_at()).min(self.alone_at).min(quorum)
+        self.in_majority.due_at().min(self.admission.due_at()).min(self.alone_at).min(quorum)
     }
 
     /// Returns whether the node must ask its neighbours for their digests now.
     pub(crate) fn take_question(&mut self, now: Timestamp) -> bool {
-        let are_due = [self.in_majority.take_question(now), self.place.take_question(now)];
+        let are_due = [self.in_majority.take_question(now), self.admission.take_question(now)];
         are_due.contains(&true)
     }
 
@@ -134,7 +134,7 @@ impl TenureWatch {
         self.in_majority.update(facts, node, now);
 
         // Only seeds make a new process wait for the cluster, and this one may be the only seed.
-        let is_sought = self.has_seeds && !self.place.has_been_held();
+        let is_sought = self.has_seeds && !self.admission.has_been_held();
         let is_alone = node.present_count() == 0;
         let found_by = node.started() + FOUND_WITHIN;
         let awaits_cluster = is_sought && is_alone && now < found_by;
@@ -147,7 +147,7 @@ impl TenureWatch {
             has_list: has_list && !is_syncing,
             is_interrupted,
         };
-        self.place.update(facts, node, now);
+        self.admission.update(facts, node, now);
     }
 
     /// Returns whether others may have reported this member as down since the last call.

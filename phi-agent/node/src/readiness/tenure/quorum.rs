@@ -104,8 +104,9 @@ impl QuorumWatch {
         let recent_count = answers.values().filter(|date| is_recent(**date, node, now)).count();
         let missing = self.others_needed().saturating_sub(recent_count);
         // A member that this node has not met gets hellos, and a handshake is an answer.
-        let is_due =
-            |member: &&Member| member.is_met() && !is_recent(member.path.answered, node, now);
+        let is_due = |member: &&Member| {
+            member.is_established() && !is_recent(member.path.answered, node, now)
+        };
         let mut due: Vec<NodeId> =
             heard(node, now).filter(is_due).map(|member| member.id).collect();
         // Each node begins at its own id, so that not all ask the same members.

@@ -19,7 +19,7 @@ use crate::ident::{Name, NodeId};
 use crate::proto::{Node, Safeguard, Suspicion, is_uncheckable};
 use crate::services::failure;
 use crate::services::job_times::JobTimes;
-use crate::wire::service::{Place, Service, ServiceReason, ServiceState};
+use crate::wire::service::{ListenAddress, Service, ServiceReason, ServiceState};
 
 /// How long new witnesses may need to find a host unreachable, after the old ones have restarted.
 const WITNESSES_RETURN: Duration = Duration::from_secs(30);
@@ -497,7 +497,7 @@ fn observe(id: NodeId, node: &Node, since: Timestamp) -> Vec<ServiceObservation>
             phi: None,
             due_at: None,
             job_times: None,
-            local_only: it.place == Place::Loopback,
+            local_only: it.place == ListenAddress::Loopback,
             is_declared: it.is_declared,
             refuses_check: it.refuses_check,
         },

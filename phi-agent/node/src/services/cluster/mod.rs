@@ -2,10 +2,10 @@
 //! the list to route by, and [`verdict`] answers `phi wait`.
 
 mod agentless;
+mod basis;
 pub(super) mod board;
 pub(super) mod exclusion;
 mod flapping;
-mod ground;
 pub(super) mod reading;
 mod removed;
 pub(crate) mod route;

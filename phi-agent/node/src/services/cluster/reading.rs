@@ -40,7 +40,7 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
             !member.labels.is_ephemeral() && node.has_lost_address(member, now)
         }),
     };
-    let fate = member.and_then(|member| host.fate(member, node, now));
+    let embedded_end = member.and_then(|member| host.embedded_end(member, node, now));
     let is_current = node.may_judge() && (member.is_none() || now >= failures_count_from(node));
     let may_fail = member.is_none_or(|member| failure::may_fail(member, records));
     let read = |last: &Service| {
@@ -50,8 +50,8 @@ pub(crate) fn services_of(id: NodeId, node: &Node, now: Timestamp) -> Vec<Servic
         // An absent agent cannot end the maintenance of a service, so each reader does.
         let (reason, evidence) = if absent.is_some() && record.maintenance_ends(last) > Some(now) {
             (Maintenance, Evidence::Maintenance)
-        } else if let Some(fate) = fate {
-            fate
+        } else if let Some(embedded_end) = embedded_end {
+            embedded_end
         } else if last.is_job() {
             host.read_job(last)
         } else {
@@ -108,7 +108,7 @@ impl Host<'_> {
 
     /// Returns what has become of the services of an embedded member whose process has ended. One
     /// that is only silent may still serve, so it is judged like any other host.
-    fn fate(
+    fn embedded_end(
         &self,
         member: &Member,
         node: &Node,
@@ -182,8 +182,8 @@ pub(super) fn changes_at(id: NodeId, node: &Node, now: Timestamp) -> Option<Time
     let is_absent = member.state.liveness.is_absent();
     // The answer that ends such a doubt is no event.
     let next_look = may_be_gone(member, node).then(|| now + member.interval.get());
-    let has_fate = is_absent && node.records().is_embedded(id);
-    let settles_at = has_fate.then(|| now + unsettled_for(member, now));
+    let is_embedded_gone = is_absent && node.records().is_embedded(id);
+    let settles_at = is_embedded_gone.then(|| now + unsettled_for(member, now));
     let times = record.body.content.services.iter().flat_map(|service| {
         let maintenance_ends = record.maintenance_ends(service).filter(|_| is_absent);
         [maintenance_ends, Some(failures_count_from(node)), next_look, settles_at]

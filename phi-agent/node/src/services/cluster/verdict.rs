@@ -6,8 +6,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+pub use super::basis::Basis;
 use super::board::{Board, ServiceObservation};
-pub use super::ground::Ground;
 use super::selector::OneService;
 use crate::ident::Name;
 use crate::proto::{Liveness, Member, Node};
@@ -51,7 +51,7 @@ pub struct Verdict {
     pub state: ServiceState,
     /// Only the answer about a failure says so.
     pub(crate) is_failed: bool,
-    pub ground: Ground,
+    pub basis: Basis,
     /// The answer has been the same, without any doubt, at least since then.
     pub since: Timestamp,
 }
@@ -64,25 +64,25 @@ pub(in crate::services) fn of(
     readiness: Readiness<'_>,
 ) -> Verdict {
     let Readiness { node, now, .. } = readiness;
-    let unknown = |ground| Verdict::new(Unknown, ground, now);
+    let unknown = |basis| Verdict::new(Unknown, basis, now);
     let since = readiness.view_since();
     let needs_records =
         who.is_some_and(|who| who.service.is_some() || question == Question::Failure);
     let found = match (who, readiness.for_verdicts(needs_records)) {
-        (None, _) if readiness.for_majority() => Verdict::new(Up, Ground::Majority, since),
-        (None, Err(Delay::Minority) | Ok(())) => Verdict::new(Down, Ground::Minority, since),
-        (_, Err(delay)) => unknown(Ground::Delayed(delay)),
+        (None, _) if readiness.for_majority() => Verdict::new(Up, Basis::Majority, since),
+        (None, Err(Delay::Minority) | Ok(())) => Verdict::new(Down, Basis::Minority, since),
+        (_, Err(delay)) => unknown(Basis::Delayed(delay)),
         (Some(who), Ok(())) => match who.look_up(question, node, board) {
             Some(found) => who.confirm(found, question, board, readiness),
-            None => unknown(Ground::NeverSeen),
+            None => unknown(Basis::NeverSeen),
         },
     };
     Verdict { since: found.since.max(since).min(now), ..found }
 }
 
 impl Verdict {
-    const fn new(state: ServiceState, ground: Ground, since: Timestamp) -> Self {
-        Self { state, is_failed: false, ground, since }
+    const fn new(state: ServiceState, basis: Basis, since: Timestamp) -> Self {
+        Self { state, is_failed: false, basis, since }
     }
 
     /// Returns whether the agent is still confirming the loss of a host.
@@ -94,7 +94,7 @@ impl Verdict {
     /// Returns the rule that holds this answer back, if any does.
     #[must_use]
     pub const fn delay(self) -> Option<Delay> {
-        if let Ground::Delayed(delay) = self.ground { Some(delay) } else { None }
+        if let Basis::Delayed(delay) = self.basis { Some(delay) } else { None }
     }
 
     /// Returns the answer about a failure, or `None` if nobody can tell.
@@ -105,11 +105,11 @@ impl Verdict {
 
     const fn is_lost_host(self) -> bool {
         matches!(
-            self.ground,
-            Ground::Member(Liveness::Down)
-                | Ground::HostFailed
-                | Ground::ProcessEnded
-                | Ground::Service(ServiceReason::HostUnreachable | ServiceReason::PortClosed, _)
+            self.basis,
+            Basis::Member(Liveness::Down)
+                | Basis::HostFailed
+                | Basis::ProcessEnded
+                | Basis::Service(ServiceReason::HostUnreachable | ServiceReason::PortClosed, _)
         )
     }
 }
@@ -164,10 +164,10 @@ impl Who {
         if found.state == Down {
             let losses = self.losses(question, node, board);
             if let Err((delay, since)) = readiness.for_losses(&losses, found.is_failed) {
-                return Verdict::new(Unknown, Ground::Delayed(delay), since);
+                return Verdict::new(Unknown, Basis::Delayed(delay), since);
             }
         }
-        let lacks_evidence = matches!(found.ground, Ground::NoEvidence | Ground::ProcessEnded);
+        let lacks_evidence = matches!(found.basis, Basis::NoEvidence | Basis::ProcessEnded);
         if question == Question::State || found.is_failed || !lacks_evidence {
             return found;
         }
@@ -176,11 +176,11 @@ impl Who {
             instances.filter(|instance| self.covers(&instance.member, Some(&instance.name)));
         let mut hosts = meant.filter_map(|instance| node.member(instance.id));
         let delay = hosts.find_map(|host| delay_of_record(host, node, now));
-        Verdict { ground: delay.map_or(found.ground, Ground::Delayed), ..found }
+        Verdict { basis: delay.map_or(found.basis, Basis::Delayed), ..found }
     }
 
     fn look_up_host(&self, question: Question, node: &Node, board: &Board) -> Option<Verdict> {
-        let own = Verdict::new(Up, Ground::Member(Liveness::Up), node.started());
+        let own = Verdict::new(Up, Basis::Member(Liveness::Up), node.started());
         let own = self.covers(&node.config().identity.name, None).then_some(own);
         let others = node.members().filter(|member| self.covers(&member.name, None));
         combine(others.map(|member| of_host(member, question, board)).chain(own))
@@ -235,7 +235,7 @@ fn of_last_instance(
     let last_up = instances.iter().filter_map(|it| it.last_up).max();
     // A removal is no failure, so older failures of the other instances must not count.
     if gone_last_up > last_up {
-        return Verdict { ground: Ground::Service(ServiceReason::Removed, None), ..down };
+        return Verdict { basis: Basis::Service(ServiceReason::Removed, None), ..down };
     }
     let is_tied_with_gone = gone_last_up.is_some() && gone_last_up == last_up;
     let last = || instances.iter().filter(|it| it.last_up == last_up);
@@ -247,22 +247,22 @@ fn of_last_instance(
             ..of_instance(it)
         };
     }
-    let doubt = |ground| Verdict { state: Unknown, ground, ..down };
+    let doubt = |basis| Verdict { state: Unknown, basis, ..down };
     match last().find(|it| it.state == Down && !it.has_evidence) {
-        Some(_) => doubt(Ground::NoEvidence),
-        None if last().any(|it| it.failed) => doubt(Ground::NoOrder),
-        None => last().next().map_or(down, |it| Verdict { ground: of_instance(it).ground, ..down }),
+        Some(_) => doubt(Basis::NoEvidence),
+        None if last().any(|it| it.failed) => doubt(Basis::NoOrder),
+        None => last().next().map_or(down, |it| Verdict { basis: of_instance(it).basis, ..down }),
     }
 }
 
 fn of_instance(it: &ServiceObservation) -> Verdict {
     let state = if it.state == Ended { Down } else { it.state };
-    let ground = if it.has_process_ended() {
-        Ground::ProcessEnded
+    let basis = if it.has_process_ended() {
+        Basis::ProcessEnded
     } else {
-        Ground::Service(it.reason, it.code)
+        Basis::Service(it.reason, it.code)
     };
-    Verdict::new(state, ground, it.since)
+    Verdict::new(state, basis, it.since)
 }
 
 const fn of_member(member: &Member) -> Verdict {
@@ -271,7 +271,7 @@ const fn of_member(member: &Member) -> Verdict {
         Liveness::Suspect | Liveness::Away => Unknown,
         Liveness::Down | Liveness::Left => Down,
     };
-    Verdict::new(state, Ground::Member(member.state.liveness), member.since)
+    Verdict::new(state, Basis::Member(member.state.liveness), member.since)
 }
 
 fn of_host(member: &Member, question: Question, board: &Board) -> Verdict {
@@ -284,10 +284,10 @@ fn of_host(member: &Member, question: Question, board: &Board) -> Verdict {
 fn of_absent_host(absent: &Member, board: &Board) -> Verdict {
     match board.has_host_failed(absent.id) {
         Some((true, since)) => {
-            Verdict { is_failed: true, ..Verdict::new(Down, Ground::HostFailed, since) }
+            Verdict { is_failed: true, ..Verdict::new(Down, Basis::HostFailed, since) }
         }
-        Some((false, since)) => Verdict::new(Down, Ground::Member(absent.state.liveness), since),
-        None => Verdict::new(Unknown, Ground::Unchecked, absent.since),
+        Some((false, since)) => Verdict::new(Down, Basis::Member(absent.state.liveness), since),
+        None => Verdict::new(Unknown, Basis::Unchecked, absent.since),
     }
 }
 
@@ -342,7 +342,7 @@ mod tests {
 
     #[test]
     fn one_instance_decides_up_and_all_decide_down() {
-        let of = |(since, state)| Verdict::new(state, Ground::NeverSeen, at(since));
+        let of = |(since, state)| Verdict::new(state, Basis::NeverSeen, at(since));
         for (states, expected) in [
             ([Unknown, Up, Up], (2, Up)),
             ([Down, Unknown, Down], (2, Unknown)),

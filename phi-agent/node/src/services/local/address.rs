@@ -13,7 +13,7 @@ use serde::{Deserialize, Serialize};
 
 use super::listeners::Listeners;
 use super::plan::Sighting;
-use crate::wire::service::Place;
+use crate::wire::service::ListenAddress;
 pub(crate) use search::Search;
 
 /// The most addresses that one check tries, next to loopback.
@@ -160,15 +160,15 @@ impl Whereabouts {
     }
 
     /// Returns where the members must look for the service.
-    pub(super) fn place(&self, freedom: Freedom) -> Place {
+    pub(super) fn place(&self, freedom: Freedom) -> ListenAddress {
         let home = if let Freedom::Only(ip) = freedom { Some(ip) } else { self.home };
         match (home, self.agent) {
-            (None, _) => Place::Member,
-            (Some(home), Some(agent)) if home == agent.ip => Place::Member,
-            (Some(home), _) if home.is_loopback() => Place::Loopback,
+            (None, _) => ListenAddress::Member,
+            (Some(home), Some(agent)) if home == agent.ip => ListenAddress::Member,
+            (Some(home), _) if home.is_loopback() => ListenAddress::Loopback,
             // No member could use an address from behind the translation.
-            (Some(_), Some(agent)) if agent.is_translated => Place::Elsewhere(None),
-            (Some(home), _) => Place::Elsewhere(Some(home)),
+            (Some(_), Some(agent)) if agent.is_translated => ListenAddress::Elsewhere(None),
+            (Some(home), _) => ListenAddress::Elsewhere(Some(home)),
         }
     }
 

@@ -98,7 +98,7 @@ pub(super) enum Blame {
 #[derive(Debug)]
 pub(super) struct Checker {
     pub(super) declared: Declared,
-    state: State,
+    state: CheckState,
     failures: FailedChecks,
     last_blame: Blame,
     /// A check that began earlier is no evidence.
@@ -108,7 +108,7 @@ pub(super) struct Checker {
 }
 
 #[derive(Clone, Copy, Debug)]
-enum State {
+enum CheckState {
     Due(Timestamp),
     /// The check with this number is under way. If it `is_hurried`, the next one follows at once.
     Runs {
@@ -213,7 +213,7 @@ impl Checker {
         let failures = FailedChecks::default();
         Self {
             declared,
-            state: State::Due(now),
+            state: CheckState::Due(now),
             failures,
             last_blame: Blame::NoFault,
             counts_from: now,
@@ -223,14 +223,14 @@ impl Checker {
 
     /// Returns when the next check begins, unless one is under way.
     pub(super) const fn due_at(&self) -> Option<Timestamp> {
-        if let State::Due(at) = self.state { Some(at) } else { None }
+        if let CheckState::Due(at) = self.state { Some(at) } else { None }
     }
 
     /// Begins the check with this number if one is due. Returns whether it is.
     pub(super) fn take_turn(&mut self, number: u64, stamp: Stamp, now: Timestamp) -> bool {
         let is_due = self.due_at().is_some_and(|at| now >= at);
         if is_due {
-            self.state = State::Runs { number, began: now, stamp, is_hurried: false };
+            self.state = CheckState::Runs { number, began: now, stamp, is_hurried: false };
         }
         is_due
     }
@@ -238,14 +238,14 @@ impl Checker {
     /// Lets the next check begin as soon as possible.
     pub(super) fn hurry(&mut self, now: Timestamp) {
         match &mut self.state {
-            State::Due(at) => *at = now.min(*at),
-            State::Runs { is_hurried, .. } => *is_hurried = true,
+            CheckState::Due(at) => *at = now.min(*at),
+            CheckState::Runs { is_hurried, .. } => *is_hurried = true,
         }
     }
 
     /// Returns whether the check with this number is under way. One from before a reload is not.
     pub(super) const fn awaits(&self, of: u64) -> bool {
-        matches!(self.state, State::Runs { number, .. } if number == of)
+        matches!(self.state, CheckState::Runs { number, .. } if number == of)
     }
 
     /// Records the result of the check that is under way. Returns what it says, if anything.
@@ -255,7 +255,7 @@ impl Checker {
         interruptions: &Interruptions,
         now: Timestamp,
     ) -> Option<Conclusion<'a>> {
-        let State::Runs { began, stamp, is_hurried, .. } = self.state else { return None };
+        let CheckState::Runs { began, stamp, is_hurried, .. } = self.state else { return None };
         let (reason, message, blame) = match result {
             CheckResult::Passed => (Alive, "", Blame::NoFault),
             CheckResult::Failed(why) => (CheckFailed, why.as_str(), Blame::Service),
@@ -282,7 +282,7 @@ impl Checker {
                 self.failures.pause(self.declared.every)
             }
         };
-        self.state = State::Due(match pause {
+        self.state = CheckState::Due(match pause {
             Some(pause) => now + pause,
             None => began + self.declared.every,
         });

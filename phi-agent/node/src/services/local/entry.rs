@@ -128,7 +128,7 @@ impl Entry {
     pub(super) fn maintain(&mut self, back_within: Duration, now: Timestamp) {
         // The server may have been started a moment ago, after the last check had failed.
         let is_ended_early = back_within.is_zero() && self.maintenance_ends().is_some();
-        if is_ended_early && self.watch.said().is_failed_check() {
+        if is_ended_early && self.watch.last_report().is_failed_check() {
             self.maintenance.end_after_next_check(now);
         } else {
             self.maintenance.begin(back_within, now);
@@ -174,7 +174,7 @@ impl Entry {
             FirstAlarm::MayCome | FirstAlarm::Past => own,
         };
         let planned = Some(own).filter(|own| in_maintenance && failure::has_ended(*own));
-        let code = self.watch.said().code_of(reason);
+        let code = self.watch.last_report().code_of(reason);
         let evidence = self.watch.evidence(blames_silence, interruptions);
         let failed = failure::of_service(reason, evidence);
         // A declared service is starting until its first check has ended.
@@ -239,7 +239,7 @@ impl Entry {
 
     /// Returns the message that goes with `reason`. Only a service that is down has one.
     fn message(&self, reason: ServiceReason) -> &str {
-        if reason.state() == ServiceState::Down { &self.watch.said().message } else { "" }
+        if reason.state() == ServiceState::Down { &self.watch.last_report().message } else { "" }
     }
 
     pub(super) fn maintenance_ends(&self) -> Option<Timestamp> {

@@ -1,5 +1,5 @@
 //! Checkers compare what members report with the truth. A broken promise is a *violation*.
-//! Its type is called [`Finding`], and is no finding about a bad host or link.
+//! Its type is called [`Violation`], and is no finding about a bad host or link.
 //!
 //! Each checker has a test that shows it a broken history. Determinism needs two runs, so
 //! [`check_determinism`](super::check_determinism) checks it.
@@ -37,7 +37,7 @@ use std::collections::BTreeMap;
 use std::fmt::Debug;
 use std::time::Duration;
 
-use super::history::{Finding, Observation};
+use super::history::{Observation, Violation};
 use super::scenario::Scenario;
 use super::truth::Truth;
 
@@ -62,7 +62,7 @@ pub(super) trait Checker: Debug + Send {
 #[derive(Debug, Default)]
 pub(super) struct Checkers {
     all: Vec<(&'static str, Box<dyn Checker>)>,
-    violations: Vec<Finding>,
+    violations: Vec<Violation>,
     /// For how long each checker was in force, as far as the ticks show.
     in_force: BTreeMap<&'static str, Duration>,
     last_tick: Duration,
@@ -120,7 +120,7 @@ impl Checkers {
         let violations = &mut self.violations;
         for (name, checker) in &mut self.all {
             checker.check(observation, truth, &mut |text| {
-                keep(Finding { at, checker: name, text }, violations);
+                keep(Violation { at, checker: name, text }, violations);
             });
         }
         if matches!(observation, Observation::Tick) {
@@ -135,14 +135,14 @@ impl Checkers {
         self.in_force.clone()
     }
 
-    pub(super) fn into_violations(self) -> Vec<Finding> {
+    pub(super) fn into_violations(self) -> Vec<Violation> {
         self.violations
     }
 }
 
 /// Adds `new` if there is room. The first one of each checker always has room, because a flood of
 /// small violations must not hide a split brain.
-fn keep(new: Finding, violations: &mut Vec<Finding>) {
+fn keep(new: Violation, violations: &mut Vec<Violation>) {
     let is_first = violations.iter().all(|known| known.checker != new.checker);
     if violations.len() < VIOLATIONS_MAX || is_first {
         violations.push(new);
@@ -157,7 +157,7 @@ mod tests {
     fn no_checker_crowds_another_one_out() {
         let mut violations = Vec::new();
         for checker in ["accuracy"; 99].into_iter().chain(["split-brain"; 9]) {
-            keep(Finding { at: Duration::ZERO, checker, text: String::new() }, &mut violations);
+            keep(Violation { at: Duration::ZERO, checker, text: String::new() }, &mut violations);
         }
         assert_eq!(violations.len(), VIOLATIONS_MAX + 1);
         assert_eq!(violations.last().map(|last| last.checker), Some("split-brain"));

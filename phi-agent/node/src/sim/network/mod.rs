@@ -58,7 +58,7 @@ pub struct Counts {
 
 /// What happens to one datagram.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Fate {
+pub(super) enum Delivery {
     Lost,
     /// The rule with this number holds the datagram until the rule is removed.
     Held(usize),
@@ -94,25 +94,31 @@ impl Network {
     }
 
     /// Decides what happens to a datagram of `bytes` bytes on the wire.
-    pub(super) fn fate(&mut self, from: HostId, to: HostId, bytes: usize, now: Timestamp) -> Fate {
+    pub(super) fn delivery(
+        &mut self,
+        from: HostId,
+        to: HostId,
+        bytes: usize,
+        now: Timestamp,
+    ) -> Delivery {
         self.counts.sent += 1;
         let mut passage = Passage::new(self.delay);
         let datagram = Entering { from, to, bytes, now };
         for rule in self.rules.iter_mut().filter(|rule| rule.ways.contain(from, to)) {
-            let fate = passage.apply(rule, datagram, &mut self.rng, &mut self.counts);
-            if let Some(fate) = fate {
-                return fate;
+            let delivery = passage.apply(rule, datagram, &mut self.rng, &mut self.counts);
+            if let Some(delivery) = delivery {
+                return delivery;
             }
         }
         let sample = self.recorded.sample(from, to, now);
         passage.extra += sample.map_or(Duration::ZERO, |sample| sample.delay_from(from));
         if self.rng.chance(sample.map_or(self.loss, |sample| sample.loss)) {
             self.counts.lost += 1;
-            return Fate::Lost;
+            return Delivery::Lost;
         }
         let after = passage.extra + passage.delay.sample(&mut self.rng);
         let again = passage.copy.map(|later| later + passage.delay.sample(&mut self.rng));
         let again_after = again.map(|delay| passage.extra + delay);
-        Fate::Arrives { after, again_after, damage: passage.damage }
+        Delivery::Arrives { after, again_after, damage: passage.damage }
     }
 }

@@ -7,7 +7,7 @@ use phi_core::Timestamp;
 use super::delay::Delay;
 use super::effect::Effect;
 use super::rule::Rule;
-use super::{Counts, Damage, Fate};
+use super::{Counts, Damage, Delivery};
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
 
@@ -43,18 +43,18 @@ impl Passage {
         datagram: Entering,
         rng: &mut SimRng,
         counts: &mut Counts,
-    ) -> Option<Fate> {
+    ) -> Option<Delivery> {
         let Rule { number, effect, bursts, queues, .. } = rule;
         let way = (datagram.from, datagram.to);
         let mut is_lost = false;
         match effect {
             Effect::Cut => {
                 counts.cut += 1;
-                return Some(Fate::Lost);
+                return Some(Delivery::Lost);
             }
             Effect::Clog => {
                 counts.held += 1;
-                return Some(Fate::Held(*number));
+                return Some(Delivery::Held(*number));
             }
             Effect::Loss { share } => is_lost = rng.chance(*share),
             Effect::Bursts(burst) => {
@@ -95,6 +95,6 @@ impl Passage {
             }
         }
         counts.lost += u64::from(is_lost);
-        is_lost.then_some(Fate::Lost)
+        is_lost.then_some(Delivery::Lost)
     }
 }

@@ -9,7 +9,7 @@ use crate::engine::Input;
 use crate::ident::NodeId;
 use crate::proto::{Member, Node, Suspicion};
 use crate::sim::history::{Change, Entry, Moment, Observation};
-use crate::sim::place::{HostId, Place};
+use crate::sim::place::{Endpoint, HostId};
 use crate::sim::process::Process;
 use crate::sim::warning_log::Reading;
 
@@ -147,7 +147,7 @@ impl World {
     /// Lets a liar send one lie to each other member.
     pub(super) fn lie(&mut self, id: HostId) {
         let Some(from) = self.hosts.get(id.index()).map(|host| host.place) else { return };
-        let others: Vec<(Place, crate::sim::liar::Target)> = self
+        let others: Vec<(Endpoint, crate::sim::liar::Target)> = self
             .hosts
             .iter()
             .enumerate()

@@ -87,7 +87,7 @@ impl World {
         }
         // A pod that is still leaving keeps its address.
         if let Some(old) = legacy.address.filter(|old| self.process(*old).is_none()) {
-            self.exchange_places(old.index(), index);
+            self.exchange_endpoints(old.index(), index);
             self.note_fault(|| format!("n{index} gets the address of n{}", old.index()));
         }
     }

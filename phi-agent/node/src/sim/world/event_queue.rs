@@ -7,7 +7,7 @@ use std::collections::BinaryHeap;
 use phi_core::Timestamp;
 
 use crate::sim::fault::KeyChange;
-use crate::sim::place::{HostId, Place};
+use crate::sim::place::{Endpoint, HostId};
 use crate::sim::process::Packet;
 use crate::sim::scenario::Step;
 
@@ -43,8 +43,8 @@ pub(super) enum Event {
 /// A packet in the network.
 #[derive(Debug)]
 pub(super) struct Flight {
-    pub(super) from: Place,
-    pub(super) to: Place,
+    pub(super) from: Endpoint,
+    pub(super) to: Endpoint,
     pub(super) sent: Timestamp,
     pub(super) packet: Packet,
 }

@@ -321,7 +321,7 @@ impl World {
         if first == id.index() {
             return;
         }
-        self.exchange_places(first, id.index());
+        self.exchange_endpoints(first, id.index());
         self.note_move(first);
         self.note_move(id.index());
         // If both ends of a link move at once, neither can tell the other where it is now.
@@ -334,7 +334,7 @@ impl World {
     }
 
     /// Lets the network take each host's packets to the other one.
-    pub(super) fn exchange_places(&mut self, one: usize, other: usize) {
+    pub(super) fn exchange_endpoints(&mut self, one: usize, other: usize) {
         let Ok([one, other]) = self.hosts.get_disjoint_mut([one, other]) else { return };
         std::mem::swap(&mut one.place.address, &mut other.place.address);
         self.swapped.extend([one.place, other.place].map(|it| (it.address.number, it.host)));

@@ -10,7 +10,7 @@ use crate::services::Query;
 use crate::sim::history::Observation;
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::{Rule, Ways};
-use crate::sim::place::{Address, HostId, Hosts, Place, Scope};
+use crate::sim::place::{Address, Endpoint, HostId, Hosts, Scope};
 use crate::sim::process::Process;
 use crate::sim::scenario::{Legacy, Step, Stop};
 
@@ -78,17 +78,17 @@ impl World {
     }
 
     /// Returns who has the inner `address` on the machine of `sender`.
-    pub(super) fn inner_place(&self, sender: HostId, address: Address) -> Option<Place> {
+    pub(super) fn inner_place(&self, sender: HostId, address: Address) -> Option<Endpoint> {
         let inner = &self.scenario.inner;
         let machine = inner.machine_of(sender);
         if address.is_gateway() {
-            return Some(Place { host: machine, address });
+            return Some(Endpoint { host: machine, address });
         }
         let holders = inner.iter().filter(|(_, member)| member.home == machine);
         let holders = holders.filter(|(_, member)| member.address == address);
         // The newest one keeps it after a crash of its agent, because its servers run on.
         let (host, _) = holders.filter(|(_, member)| member.starts_at <= self.elapsed()).last()?;
-        Some(Place { host, address })
+        Some(Endpoint { host, address })
     }
 
     /// Lets a host use its inner address towards the members behind it.

@@ -2,7 +2,7 @@
 
 use super::World;
 use crate::proto::{Change, Majority, Standing, WaitChange};
-use crate::sim::history::{Finding, Observation, WaitNews};
+use crate::sim::history::{Observation, Violation, WaitNews};
 
 impl World {
     pub(super) fn inspect(&mut self, observer: usize) {
@@ -17,7 +17,7 @@ impl World {
             let subject = broken.member.and_then(|id| self.truth.home(id));
             let about = subject.map_or_default(|subject| format!(" for n{subject}"));
             let text = format!("n{observer} breaks \"{}\"{about}", broken.invariant);
-            self.broken = Some(Finding { at: self.elapsed(), checker: "invariants", text });
+            self.broken = Some(Violation { at: self.elapsed(), checker: "invariants", text });
         }
         for WaitChange { subject, step, reason } in changes {
             if let Some(reason) = reason {

@@ -35,7 +35,7 @@ use phi_core::Timestamp;
 
 use super::checkers::Checkers;
 use super::fault::{Fault, HostFault};
-use super::history::{Finding, Moment, Named};
+use super::history::{Moment, Named, Violation};
 use super::host::Host;
 use super::host_clock::{Clock, START};
 use super::liar::Liar;
@@ -90,7 +90,7 @@ pub(super) struct World {
     /// The log, if the story shows that of any member.
     log: Option<Capture>,
     /// The first invariant that a node has broken. Worlds without checkers report it too.
-    broken: Option<Finding>,
+    broken: Option<Violation>,
     named: Vec<Named>,
     /// Changes the settings of each new process, given its host.
     #[cfg(test)]

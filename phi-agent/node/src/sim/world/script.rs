@@ -11,7 +11,7 @@ use phi_core::Timestamp;
 use super::event_queue::{Event, EventQueue};
 use super::{World, draw_id};
 use crate::proto::Memory;
-use crate::sim::history::{Finding, Moment};
+use crate::sim::history::{Moment, Violation};
 use crate::sim::network::effect::Effect;
 use crate::sim::network::rule::{Rule, Ways};
 use crate::sim::outcome::Outcome;
@@ -95,7 +95,7 @@ impl World {
         mut self,
         scenario: &Scenario,
         members: usize,
-        violations: impl IntoIterator<Item = Finding>,
+        violations: impl IntoIterator<Item = Violation>,
     ) -> (Outcome, Vec<Moment>) {
         // The mean traffic is for the time and the members that ran, …
         self.scenario.duration = self.elapsed();

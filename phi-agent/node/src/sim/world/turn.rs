@@ -11,8 +11,8 @@ use crate::proto;
 use crate::proto::NodeControl as _;
 use crate::sim::history::{Change, Named, Observation};
 use crate::sim::host::Arrival;
-use crate::sim::network::{Damage, Fate};
-use crate::sim::place::{Address, HostId, Place, Scope};
+use crate::sim::network::{Damage, Delivery};
+use crate::sim::place::{Address, Endpoint, HostId, Scope};
 use crate::sim::process::{
     AROUND_BYTES, Outputs, Packet, Process, below, damaged_place, is_repair, wire_len,
 };
@@ -80,7 +80,7 @@ impl World {
     }
 
     /// Answers "port unreachable" for the host at `by`.
-    fn refuse(&mut self, to: Place, by: Place, mut quoted: Vec<u8>) {
+    fn refuse(&mut self, to: Endpoint, by: Endpoint, mut quoted: Vec<u8>) {
         self.tally.refusals += 1;
         quoted.truncate(QUOTED_BYTES_MAX);
         let sent = self.now;
@@ -282,18 +282,18 @@ impl World {
     }
 
     /// Sends the datagrams and connects of one turn.
-    fn transmit(&mut self, from: Place, outputs: &mut Outputs) {
+    fn transmit(&mut self, from: Endpoint, outputs: &mut Outputs) {
         for liar in self.liars.values_mut() {
             outputs.datagrams.iter().for_each(|(to, bytes)| liar.overhear(from, *to, bytes));
         }
         for (to, bytes) in outputs.datagrams.drain(..) {
             // A lie can make a node send to an address outside of the world.
             let Some(address) = Address::of(to) else { continue };
-            if let Some(to) = self.place_of(from.host, address) {
+            if let Some(to) = self.endpoint_of(from.host, address) {
                 self.send(Flight { from, to, sent: self.now, packet: Packet::Datagram(bytes) });
             } else if address.scope == Scope::Loopback {
                 let host = self.scenario.inner.machine_of(from.host);
-                self.refuse(from, Place { host, address }, bytes);
+                self.refuse(from, Endpoint { host, address }, bytes);
             }
         }
         for connect in outputs.connects.drain(..) {
@@ -301,7 +301,7 @@ impl World {
                 Connect::Host(addr) => (Address::of(addr), Packet::Connect),
                 Connect::Port(addr) => (Address::of_host(addr), Packet::Dial(addr.port())),
             };
-            if let Some(to) = to.and_then(|address| self.place_of(from.host, address)) {
+            if let Some(to) = to.and_then(|address| self.endpoint_of(from.host, address)) {
                 self.enter_network(Flight { from, to, sent: self.now, packet });
             }
         }
@@ -309,12 +309,12 @@ impl World {
 
     /// Returns where the network takes a packet of `sender` for `address`, if anywhere. That host
     /// may have moved on.
-    fn place_of(&self, sender: HostId, address: Address) -> Option<Place> {
+    fn endpoint_of(&self, sender: HostId, address: Address) -> Option<Endpoint> {
         if address.scope != Scope::World {
             return self.inner_place(sender, address);
         }
         let host = self.swapped.get(&address.number).copied().unwrap_or(HostId(address.number));
-        Some(Place { host, address })
+        Some(Endpoint { host, address })
     }
 
     /// Sends a datagram and counts its bytes.
@@ -341,15 +341,15 @@ impl World {
             | Packet::Accepted(_)
             | Packet::Closed(_) => AROUND_BYTES,
         };
-        match self.network.fate(from.host, to.host, bytes, now) {
-            Fate::Lost => {}
-            Fate::Held(rule) => {
+        match self.network.delivery(from.host, to.host, bytes, now) {
+            Delivery::Lost => {}
+            Delivery::Held(rule) => {
                 let held = self.held.entry(rule).or_default();
                 if held.len() < HELD_MAX {
                     held.push(Flight { from, to, sent, packet });
                 }
             }
-            Fate::Arrives { after, again_after, damage } => {
+            Delivery::Arrives { after, again_after, damage } => {
                 damage_packet(&mut packet, damage);
                 if let Some(again) = again_after {
                     let copy = Flight { from, to, sent, packet: packet.clone() };

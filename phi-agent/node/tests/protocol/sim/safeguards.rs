@@ -4,7 +4,7 @@
 //! Method: run a few seeds with all safeguards, and the same seeds without one. Each safeguard has
 //! a test of its name, so one failure hides no other.
 
-use phi_node::internal::sim::{Change, Finding, Moment, Row, Scenario, State, Summary};
+use phi_node::internal::sim::{Change, Moment, Row, Scenario, State, Summary, Violation};
 use phi_node::internal::sim::{rows, run, run_with_story, safeguard_names};
 
 /// Makes a test for each safeguard. Its function gets the name of the safeguard, and the arguments.
@@ -327,7 +327,7 @@ fn keeps_ordinary_days_quiet(safeguard: &str) {
     let with = Scenario::named("ordinary-days").expect("shipped");
     let with = with.resized(Some(5), None).expect("a legal size");
     let without = with.clone().without(safeguard).expect("a safeguard");
-    let is_alarm = |it: &Finding| it.checker == "quiet" && it.text.contains("/s");
+    let is_alarm = |it: &Violation| it.checker == "quiet" && it.text.contains("/s");
     let fires = |seed: &u64| run(&without, *seed).findings.iter().any(is_alarm);
     let seed = (0..10).find(fires).expect("a seed with an alarm about a service");
     assert_eq!(run(&with, seed).findings, [], "seed {seed} with {safeguard}");

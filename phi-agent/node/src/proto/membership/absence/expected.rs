@@ -12,7 +12,7 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::leave_token::is_own_word;
 use crate::proto::state::is_far_ahead;
-use crate::wire::{Finding, Presence, Span};
+use crate::wire::{Presence, Span, WireState};
 
 /// How much later than this one another host may start after a power cut.
 const START_MAX: Duration = Duration::from_mins(5);
@@ -62,23 +62,26 @@ impl Expected {
         self.remembered.get(&member.id).is_some_and(|it| it.addr == member.addr)
     }
 
-    /// Returns whether `told` is the remembered process of a member at its address, or a later one.
-    pub(crate) fn may_be_process_of_remembered(&self, told: &Presence) -> bool {
-        let known = self.remembered.get(&told.id);
-        let is_far = known.is_some_and(|known| is_far_ahead(told.incarnation, known.incarnation));
-        self.remembers(told) && !self.remembers_later_start(told) && !is_far
+    /// Returns whether `reported` is the remembered process of a member at its address, or a later
+    /// one.
+    pub(crate) fn may_be_process_of_remembered(&self, reported: &Presence) -> bool {
+        let known = self.remembered.get(&reported.id);
+        let is_far =
+            known.is_some_and(|known| is_far_ahead(reported.incarnation, known.incarnation));
+        self.remembers(reported) && !self.remembers_later_start(reported) && !is_far
     }
 
-    pub(crate) fn remembers_later_start(&self, told: &Presence) -> bool {
-        let remembered = self.remembered.get(&told.id);
-        remembered.is_some_and(|member| member.incarnation.start > told.incarnation.start)
+    pub(crate) fn remembers_later_start(&self, reported: &Presence) -> bool {
+        let remembered = self.remembered.get(&reported.id);
+        remembered.is_some_and(|member| member.incarnation.start > reported.incarnation.start)
     }
 
-    /// Returns what an earlier process of this node knew about the verdict that is `told`.
-    pub(crate) fn same_verdict(&self, told: &Presence) -> Option<&Presence> {
-        let remembered = self.remembered.get(&told.id)?;
-        let are_down = remembered.finding == Finding::Down && told.finding == Finding::Down;
-        (are_down && remembered.incarnation == told.incarnation).then_some(remembered)
+    /// Returns what an earlier process of this node knew about the verdict that is `reported`.
+    pub(crate) fn same_verdict(&self, reported: &Presence) -> Option<&Presence> {
+        let remembered = self.remembered.get(&reported.id)?;
+        let are_down =
+            remembered.wire_state == WireState::Down && reported.wire_state == WireState::Down;
+        (are_down && remembered.incarnation == reported.incarnation).then_some(remembered)
     }
 
     /// Records that there is at least one other member.
@@ -103,7 +106,7 @@ impl Expected {
         let now = cx.now;
         self.known.get_or_insert(now);
         self.remembered.remove(&member.id);
-        if member.finding == Finding::Alive {
+        if member.wire_state == WireState::Alive {
             self.on_living(now);
             // A host that was installed again is a new member. An address alone does not show that:
             // two hosts can swap theirs, and the other one may be running behind a partition.
@@ -172,15 +175,15 @@ impl Expected {
 /// `up_for` some time. It has some minutes left to start, or as long as it has said.
 pub(crate) fn as_missing(mut member: Presence, up_for: Duration) -> Presence {
     member.lasted = Span::of(member.lasted.get().saturating_add(up_for));
-    match member.finding {
-        Finding::Down => member,
+    match member.wire_state {
+        WireState::Down => member,
         // It has said that it needs longer than that.
-        Finding::Away { left, .. }
-            if left.get() > START_MAX && is_own_word(member.finding, member.session) =>
+        WireState::Away { left, .. }
+            if left.get() > START_MAX && is_own_word(member.wire_state, member.session) =>
         {
             member
         }
-        Finding::Alive | Finding::Away { .. } | Finding::Left { .. } => {
+        WireState::Alive | WireState::Away { .. } | WireState::Left { .. } => {
             absent::encode_missing(member, up_for, START_MAX)
         }
     }

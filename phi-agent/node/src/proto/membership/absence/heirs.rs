@@ -103,7 +103,8 @@ fn takes_address(heir: &Member, gone: &Member, cx: &Context) -> bool {
         return heir.addr == gone.addr;
     }
     // Many members can advertise one address. Only handshakes show that both were there.
-    let were_there = heir.is_met() && gone.is_met() && heir.path.source == gone.path.source;
+    let were_there =
+        heir.is_established() && gone.is_established() && heir.path.source == gone.path.source;
     // A host that should stay keeps its alarm and its failover when its address is reused.
     if !were_there || !gone.labels.is_ephemeral() {
         return false;
@@ -127,7 +128,7 @@ mod tests {
     use crate::proto::fixture::{id, layers, presence};
     use crate::proto::state::State;
     use crate::proto::table::lookups;
-    use crate::wire::{Finding, Labels, Presence};
+    use crate::wire::{Labels, Presence, WireState};
 
     /// Returns the members that are looked at while so many namesakes of a running one are learnt
     /// as down, and as many others die.
@@ -135,11 +136,11 @@ mod tests {
         let (mut members, mut net) = layers(1);
         let (name, labels) = (presence(1).name, Labels::default().ephemeral().unwrap());
         let before = lookups();
-        for (first, finding) in [(2, Finding::Down), (2 + dead, Finding::Alive)] {
+        for (first, wire_state) in [(2, WireState::Down), (2 + dead, WireState::Alive)] {
             for number in first..first + dead {
                 let (name, labels) = (name.clone(), labels.clone());
-                let told = Presence { name, labels, finding, ..presence(number) };
-                members.admit(&told, told.addr, None, &mut net).unwrap();
+                let reported = Presence { name, labels, wire_state, ..presence(number) };
+                members.admit(&reported, reported.addr, None, &mut net).unwrap();
             }
         }
         for number in 2 + dead..2 + 2 * dead {

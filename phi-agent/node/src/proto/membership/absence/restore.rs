@@ -7,7 +7,7 @@ use super::setup::Setup;
 use crate::proto::absent::Absent;
 use crate::proto::config::MembersMax;
 use crate::proto::io::REMEMBERED_MAX;
-use crate::wire::{Finding, Presence};
+use crate::wire::{Presence, WireState};
 
 /// The saved members, sorted by what becomes of them.
 #[derive(Debug)]
@@ -48,7 +48,7 @@ impl<'a> Restored<'a> {
         if possible_move.is_some() {
             left.clear(); // they would spread to a cluster that never knew them
         }
-        to_contact.sort_by_key(|member| member.finding != Finding::Alive);
+        to_contact.sort_by_key(|member| member.wire_state != WireState::Alive);
         let contacts = to_contact.iter().take(REMEMBERED_MAX).map(|member| member.addr).collect();
         Self { left, remembered, contacts, possible_move }
     }

@@ -57,5 +57,7 @@ pub(super) fn ahead<'a>(table: &'a Table, cx: &Context) -> Option<Vec<&'a Member
 
 /// Returns whether `member` can pass a proof on to this node.
 pub(super) fn is_source(member: &Member, cx: &Context) -> bool {
-    member.state.liveness == Liveness::Up && member.is_met() && cx.has(Safeguard::SharedProofs)
+    member.state.liveness == Liveness::Up
+        && member.is_established()
+        && cx.has(Safeguard::SharedProofs)
 }

@@ -9,7 +9,7 @@ use crate::proto::io::InternalInput;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Config, Input, Liveness, Standing};
 use crate::seal::Ring;
-use crate::wire::{Farewell, Finding, Labels, Presence, Refusal};
+use crate::wire::{Labels, LeaveToken, Presence, Refusal, WireState};
 
 const FORGET_AFTER_MS: u64 = 60_000;
 
@@ -249,10 +249,11 @@ fn assert_sync_finishes(down: u16, left: u16, within_ms: u64) {
     let mut rng = fastrand::Rng::with_seed(left.into());
     let labels = Labels::new([("job".parse().unwrap(), "x".repeat(240))].into()).unwrap();
     for number in 0..down + left {
-        let farewell = Farewell::default();
-        let finding = if number < down { Finding::Down } else { Finding::Left { farewell } };
+        let leave_token = LeaveToken::default();
+        let wire_state =
+            if number < down { WireState::Down } else { WireState::Left { leave_token } };
         let id = NodeId::from_bits(rng.u128(..));
-        let gone = Presence { id, finding, labels: labels.clone(), ..presence(100 + number) };
+        let gone = Presence { id, wire_state, labels: labels.clone(), ..presence(100 + number) };
         for at in 1..=3 {
             let (_, members, transport) = net.parts(at);
             members.admit(&gone, gone.addr, None, transport).unwrap();
@@ -342,7 +343,7 @@ fn an_invented_start_shuts_no_member_out() {
             id: id(4),
             addr: addr(4),
             incarnation,
-            finding: Finding::Down,
+            wire_state: WireState::Down,
             ..presence(4)
         };
         let (_, members, transport) = net.parts(1);

@@ -12,9 +12,9 @@ use crate::ident::{Incarnation, KeyId, NodeId, SessionId};
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{DropReason, Event, Liveness};
 use crate::wire::{
-    Accusation, Challenge, Datagram, Digest, Echo, Farewell, Finding, Gossip, Grounds, Header,
-    Heartbeat, Hello, Interval, Join, Kind, Labels, Leave, List, Message, Page, Pass, Presence,
-    Proof, Pull, Refusal, Refused, Relay, Rumor, SentAt, Span,
+    Accusation, Challenge, Cookie, Datagram, Digest, Echo, Gossip, Grounds, Header, Heartbeat,
+    Hello, Interval, Join, Kind, Labels, Leave, LeaveToken, List, Message, Page, Presence, Pull,
+    Refusal, Refused, Relay, Rumor, SentAt, SessionToken, Span, WireState,
 };
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -32,8 +32,8 @@ pub(crate) fn from_member(net: &Net, index: u16, message: Message) -> Vec<u8> {
 /// Returns a datagram that member `from` could have sent to host `to`.
 pub(super) fn datagram(net: &Net, from: u16, to: u16, message: Message) -> Vec<u8> {
     let session = session_of(net, from);
-    let pass = net.tokens.get(&(addr(from), addr(to))).copied().unwrap_or_default();
-    Datagram { session, sequence: 1 << 40, pass, message }.encode().expect("fits")
+    let session_token = net.tokens.get(&(addr(from), addr(to))).copied().unwrap_or_default();
+    Datagram { session, sequence: 1 << 40, session_token, message }.encode().expect("fits")
 }
 
 fn heartbeat(incarnation: Incarnation, number: u64) -> Heartbeat {
@@ -68,7 +68,7 @@ fn accusation(subject: u16, round: u64) -> Rumor {
 }
 
 /// The leave token of no member.
-const FORGED: Farewell = Farewell([7; 16]);
+const FORGED: LeaveToken = LeaveToken([7; 16]);
 
 /// A host that does not exist.
 const ABSENT: IpAddr = IpAddr::V4(Ipv4Addr::new(11, 0, 0, 1));
@@ -84,7 +84,7 @@ pub(super) fn fake_member(number: u32) -> Presence {
         interval: interval(),
         labels: Labels::default(),
         placed: FIRST,
-        finding: Finding::Alive,
+        wire_state: WireState::Alive,
         lasted: Span::default(),
         cause: None,
     }
@@ -97,7 +97,7 @@ fn bad_datagrams_are_counted_by_reason() {
     let good = from_member(
         &net,
         2,
-        Message::Leave(Leave { incarnation: FIRST, back_within: None, farewell: FORGED }),
+        Message::Leave(Leave { incarnation: FIRST, back_within: None, leave_token: FORGED }),
     );
     let mut encrypted = [&good[..], &[0; 16]].concat();
     encrypted[5] = 9;
@@ -108,7 +108,12 @@ fn bad_datagrams_are_counted_by_reason() {
         ([&[0xF1, 99][..], &[0; 40]].concat(), DropReason::Kind),
         (encrypted, DropReason::UnknownKey),
         (
-            [&good[..good.len() - Pass::LEN], &[1], &good[good.len() - Pass::LEN..]].concat(),
+            [
+                &good[..good.len() - SessionToken::LEN],
+                &[1],
+                &good[good.len() - SessionToken::LEN..],
+            ]
+            .concat(),
             DropReason::Body,
         ),
     ] {
@@ -160,7 +165,7 @@ fn no_member_can_leave_for_another() {
     let ends = Message::Leave(Leave {
         incarnation: Incarnation::of_start(99),
         back_within: None,
-        farewell: FORGED,
+        leave_token: FORGED,
     });
     let forged = from_member(&net, 2, ends);
     net.deliver(1, addr(3), &forged); // the session of 2, but the address of 3
@@ -182,22 +187,26 @@ fn a_session_and_a_false_address_are_not_enough() {
     };
     let before = state(&net);
     let known = Some(Incarnation::of_start(60_000));
-    let refused = Refused { proof: Proof([0; 16]), reason: Refusal::OldIncarnation, known };
-    let found =
-        Rumor::Found { id: id(3), incarnation: FIRST, finding: Finding::Left { farewell: FORGED } };
+    let refused = Refused { cookie: Cookie([0; 16]), reason: Refusal::OldIncarnation, known };
+    let found = Rumor::Found {
+        id: id(3),
+        incarnation: FIRST,
+        wire_state: WireState::Left { leave_token: FORGED },
+    };
     for message in [
-        Message::Leave(Leave { incarnation: FIRST, back_within: None, farewell: FORGED }),
+        Message::Leave(Leave { incarnation: FIRST, back_within: None, leave_token: FORGED }),
         Message::Leave(Leave {
             incarnation: FIRST,
             back_within: Some(Span::of(SECOND)),
-            farewell: FORGED,
+            leave_token: FORGED,
         }),
         Message::Gossip(Gossip { incarnation: FIRST, rumors: List::first_of([found]) }),
         Message::Heartbeat(heartbeat(Incarnation::of_start(2), 1 << 40)),
         Message::Refused(refused),
     ] {
         let (session, sequence) = (session_of(&net, 2), 1 << 40);
-        let forged = Datagram { session, sequence, pass: Pass::default(), message };
+        let forged =
+            Datagram { session, sequence, session_token: SessionToken::default(), message };
         net.deliver(1, addr(2), &forged.encode().expect("fits"));
         net.run(SECOND / 100);
         assert_eq!(state(&net), before, "{:?}", forged.message);
@@ -216,8 +225,9 @@ fn an_unauthenticated_peer_cannot_keep_a_node_from_its_seed() {
             net.partition(&[3], &[1, 2], false);
         }
         let hello = Hello { cluster: "phi".parse().expect("a name"), padding: [0; 16] };
-        let (session, pass) = (session_of(&net, 3), Pass::default());
-        let own = Datagram { session, sequence: 1 << 40, pass, message: Message::Hello(hello) };
+        let (session, session_token) = (session_of(&net, 3), SessionToken::default());
+        let own =
+            Datagram { session, sequence: 1 << 40, session_token, message: Message::Hello(hello) };
         net.deliver(3, addr(1), &own.encode().expect("fits"));
         net.run(SECOND);
     }
@@ -235,9 +245,9 @@ fn forged_challenges_draw_few_answers() {
     net.transmissions.clear();
     for _ in 0..1_000 {
         for from in [seed, addr(1)] {
-            let challenge = Message::Challenge(Challenge { proof: Proof([7; 16]) });
-            let (session, pass) = (SessionId::from_bits(7), Pass::default());
-            let forged = Datagram { session, sequence: 1, pass, message: challenge };
+            let challenge = Message::Challenge(Challenge { cookie: Cookie([7; 16]) });
+            let (session, session_token) = (SessionId::from_bits(7), SessionToken::default());
+            let forged = Datagram { session, sequence: 1, session_token, message: challenge };
             net.deliver(3, from, &forged.encode().expect("fits"));
         }
         net.run(SECOND / 1_000);
@@ -283,8 +293,8 @@ fn a_liar_cannot_remove_a_member_that_is_heard() {
     let mut net = Net::cluster(5);
     for round in 0..50 {
         let accusation = accusation(3, 1 << 32 | round);
-        let found = [Finding::Down, Finding::Left { farewell: FORGED }]
-            .map(|finding| Rumor::Found { id: id(3), incarnation: FIRST, finding });
+        let found = [WireState::Down, WireState::Left { leave_token: FORGED }]
+            .map(|wire_state| Rumor::Found { id: id(3), incarnation: FIRST, wire_state });
         let notice = Rumor::Notice { id: id(3), incarnation: FIRST };
         send_rumors_to_1(&mut net, 2, [accusation, notice].into_iter().chain(found).collect());
         net.run(Duration::from_millis(300));
@@ -364,13 +374,13 @@ fn long_one_lie_about_an_incarnation_does_not_last() {
     let lies = [
         Rumor::Notice { id: id(1), incarnation: far(70_000) },
         Rumor::Notice { id: id(1), incarnation: far(u32::MAX) },
-        Rumor::Found { id: id(1), incarnation: far(5), finding: Finding::Alive },
-        Rumor::Found { id: id(1), incarnation: far(u32::MAX), finding: Finding::Alive },
-        Rumor::Found { id: id(1), incarnation: far(3), finding: Finding::Down },
+        Rumor::Found { id: id(1), incarnation: far(5), wire_state: WireState::Alive },
+        Rumor::Found { id: id(1), incarnation: far(u32::MAX), wire_state: WireState::Alive },
+        Rumor::Found { id: id(1), incarnation: far(3), wire_state: WireState::Down },
         Rumor::Found {
             id: id(1),
             incarnation: far(3),
-            finding: Finding::Left { farewell: FORGED },
+            wire_state: WireState::Left { leave_token: FORGED },
         },
         Rumor::Presence(Box::new(later(2))),
         Rumor::Presence(Box::new(later(60_000))),
@@ -408,8 +418,8 @@ fn false_retractions_do_not_hide_a_death() {
         for round in [9, 1 << 32 | 9, u64::MAX] {
             send_rumor(&mut net, liar, to, Rumor::Retraction { subject: id(1), round });
         }
-        let (id, finding) = (id(1), Finding::Away { left: Span::MAX, farewell: FORGED });
-        send_rumor(&mut net, liar, to, Rumor::Found { id, incarnation: FIRST, finding });
+        let (id, wire_state) = (id(1), WireState::Away { left: Span::MAX, leave_token: FORGED });
+        send_rumor(&mut net, liar, to, Rumor::Found { id, incarnation: FIRST, wire_state });
     }
     net.run(SECOND);
     net.power_off(1);
@@ -427,11 +437,16 @@ fn no_member_can_announce_a_leave_for_a_dead_one() {
     let liar = non_observers_of_1(&net, 10)[0];
     net.power_off(1);
     for round in 0..100 {
-        let left = Finding::Left { farewell: FORGED };
-        let away = Finding::Away { left: Span::MAX, farewell: FORGED };
-        let finding = if round % 2 == 0 { left } else { away };
+        let left = WireState::Left { leave_token: FORGED };
+        let away = WireState::Away { left: Span::MAX, leave_token: FORGED };
+        let wire_state = if round % 2 == 0 { left } else { away };
         for to in (2..=10).filter(|to| *to != liar) {
-            send_rumor(&mut net, liar, to, Rumor::Found { id: id(1), incarnation: FIRST, finding });
+            send_rumor(
+                &mut net,
+                liar,
+                to,
+                Rumor::Found { id: id(1), incarnation: FIRST, wire_state },
+            );
         }
         net.run(SECOND / 10);
     }
@@ -458,20 +473,20 @@ fn long_a_member_asks_before_it_believes_a_notice() {
 fn assert_asks_before_believing(stall: Duration) {
     let mut net = Net::cluster(40);
     let non_observers = non_observers_of_1(&net, 40);
-    let told = *non_observers.first().expect("a member");
-    let watched = net.node(told).observers(id(told));
-    let mut others: Vec<u16> = (2..=40).filter(|index| *index != told).collect();
+    let reported = *non_observers.first().expect("a member");
+    let watched = net.node(reported).observers(id(reported));
+    let mut others: Vec<u16> = (2..=40).filter(|index| *index != reported).collect();
     let place = others.iter().position(|index| !watched.contains(&id(*index))).expect("a member");
     let liar = others.swap_remove(place);
-    net.partition(&[told], &others, true);
-    send_rumor(&mut net, liar, told, Rumor::Notice { id: id(1), incarnation: FIRST });
+    net.partition(&[reported], &others, true);
+    send_rumor(&mut net, liar, reported, Rumor::Notice { id: id(1), incarnation: FIRST });
     assert_eq!(net.node(1).incarnation(), FIRST, "node 1 must not know of the claim yet");
-    net.pause(told, stall);
+    net.pause(reported, stall);
     net.run(stall + Duration::from_millis(1_100));
     assert!(net.node(1).incarnation() > FIRST, "node 1 must have been asked");
-    net.partition(&[told], &others, false);
+    net.partition(&[reported], &others, false);
     net.run(10 * SECOND);
-    assert_eq!(alarms(&net, told), Vec::<&Event>::new());
+    assert_eq!(alarms(&net, reported), Vec::<&Event>::new());
 }
 
 /// Method: start joining nodes on one side of a partition, together with nodes 1 and 2. They watch
@@ -490,18 +505,18 @@ fn long_verdicts_from_the_far_side_of_a_partition_are_not_believed() {
     }
     net.run(3 * SECOND);
     let watched_by_1 = net.node(1).observers(id(1));
-    let told = joiners.iter().copied().find(|index| !watched_by_1.contains(&id(*index)));
-    let told = told.expect("a newcomer that does not watch node 1");
-    let watched = net.node(told).observers(id(told));
+    let reported = joiners.iter().copied().find(|index| !watched_by_1.contains(&id(*index)));
+    let reported = reported.expect("a newcomer that does not watch node 1");
+    let watched = net.node(reported).observers(id(reported));
     let watches = |index: &&u16| watched.contains(&id(**index));
     let sender = *far.iter().find(watches).expect("a neighbour on the far side");
-    assert_eq!(net.holds(told, 1), Some(Liveness::Up));
+    assert_eq!(net.holds(reported, 1), Some(Liveness::Up));
     net.partition(&joiners, &far, false);
     net.run(SECOND);
-    assert!(net.tokens.contains_key(&(addr(sender), addr(told))), "they have met");
-    let gone = Rumor::Found { id: id(1), incarnation: FIRST, finding: Finding::Down };
-    send_rumor(&mut net, sender, told, gone);
-    assert_eq!(net.holds(told, 1), Some(Liveness::Up));
+    assert!(net.tokens.contains_key(&(addr(sender), addr(reported))), "they have met");
+    let gone = Rumor::Found { id: id(1), incarnation: FIRST, wire_state: WireState::Down };
+    send_rumor(&mut net, sender, reported, gone);
+    assert_eq!(net.holds(reported, 1), Some(Liveness::Up));
 }
 
 /// Method: tell nodes 1 and 2 ten times per second that others believe they are down. They must
@@ -604,7 +619,7 @@ fn an_absence_of_zero_seconds_is_not_repeated_forever() {
         vec![Rumor::Found {
             id: id(3),
             incarnation: FIRST,
-            finding: Finding::Away { left: Span::default(), farewell: FORGED },
+            wire_state: WireState::Away { left: Span::default(), leave_token: FORGED },
         }],
     );
     net.run(100 * Duration::from_millis(1));
@@ -674,8 +689,8 @@ fn a_session_cannot_be_stolen() {
     let stolen = session_of(&net, 2);
     let thief = SocketAddr::from(([10, 0, 9, 9], 1));
     let request = |net: &mut Net, message: Message| {
-        let pass = Pass::default();
-        let datagram = Datagram { session: stolen, sequence: 1 << 41, pass, message };
+        let session_token = SessionToken::default();
+        let datagram = Datagram { session: stolen, sequence: 1 << 41, session_token, message };
         net.transmissions.clear();
         net.deliver(1, thief, &datagram.encode().expect("fits"));
         let answer = net.transmissions.iter().find(|(_, to, _)| *to == thief);
@@ -687,8 +702,15 @@ fn a_session_cannot_be_stolen() {
         panic!("a hello must be answered with a challenge")
     };
     let identity = config(9, 1).identity;
-    let (proof, pass) = (challenge.proof, Pass::default());
-    let join = Join { proof, challenge: proof, pass, cluster, identity, runs_for: Span::default() };
+    let (cookie, session_token) = (challenge.cookie, SessionToken::default());
+    let join = Join {
+        cookie,
+        challenge: cookie,
+        session_token,
+        cluster,
+        identity,
+        runs_for: Span::default(),
+    };
     request(&mut net, Message::Join(join));
     assert_eq!(net.node(1).members().count(), 2);
     net.run(10 * SECOND);
@@ -730,22 +752,25 @@ fn one_address_has_few_members() {
     let mut net = Net::cluster(3);
     for number in 0..12_u16 {
         let from = SocketAddr::new(ABSENT, 1_000 + number);
-        let (session, pass) = (SessionId::from_bits(number.into()), Pass::default());
+        let (session, session_token) =
+            (SessionId::from_bits(number.into()), SessionToken::default());
         let mut send = |message: Message| {
-            let datagram = Datagram { session, sequence: 1, pass, message };
+            let datagram = Datagram { session, sequence: 1, session_token, message };
             net.deliver(1, from, &datagram.encode().expect("fits"));
             let (_, _, answer) = net.transmissions.iter().rfind(|(_, to, _)| *to == from)?;
             Some(Datagram::decode(answer).expect("legal").message)
         };
         let cluster: crate::ident::Name = "phi".parse().expect("a name");
         let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
-        let Some(Message::Challenge(Challenge { proof })) = send(hello) else { panic!("no proof") };
+        let Some(Message::Challenge(Challenge { cookie })) = send(hello) else {
+            panic!("no proof")
+        };
         let identity = config(100 + number, 1).identity;
         let joiner = identity.id;
         send(Message::Join(Join {
-            proof,
-            challenge: proof,
-            pass,
+            cookie,
+            challenge: cookie,
+            session_token,
             cluster,
             identity,
             runs_for: Span::default(),
@@ -825,17 +850,17 @@ fn any_rumor() -> impl Strategy<Value = Rumor> {
         prop_oneof![0..5_u64, Just(u64::MAX), any::<u64>(), (0..5_u64).prop_map(|k| 1 << 32 | k)]
     };
     let span = || number().prop_map(|micros| Span::of(Duration::from_micros(micros)));
-    let finding = prop_oneof![
-        Just(Finding::Alive),
-        Just(Finding::Down),
-        Just(Finding::Left { farewell: FORGED }),
-        span().prop_map(|left| Finding::Away { left, farewell: FORGED }),
+    let wire_state = prop_oneof![
+        Just(WireState::Alive),
+        Just(WireState::Down),
+        Just(WireState::Left { leave_token: FORGED }),
+        span().prop_map(|left| WireState::Away { left, leave_token: FORGED }),
     ];
     let grounds = prop_oneof![Just(Grounds::Silent), Just(Grounds::Deaf), Just(Grounds::Refused)];
     prop_oneof![
         (0..3_u32).prop_map(|number| Rumor::Presence(Box::new(fake_member(number + 1)))),
-        (any_id(), any_incarnation(), finding)
-            .prop_map(|(id, incarnation, finding)| Rumor::Found { id, incarnation, finding }),
+        (any_id(), any_incarnation(), wire_state)
+            .prop_map(|(id, incarnation, wire_state)| Rumor::Found { id, incarnation, wire_state }),
         (any_id(), any_incarnation(), number(), grounds).prop_map(
             |(subject, incarnation, round, grounds)| {
                 Rumor::Accusation(Accusation { subject, incarnation, round, grounds })
@@ -863,15 +888,15 @@ proptest! {
             (1..15_u8, prop::collection::vec(any::<u8>(), 0..60), 0..2_000_u64), 1..60),
     ) {
         let mut net = Net::cluster(3);
-        let leave = Leave { incarnation: FIRST, back_within: None, farewell: FORGED };
+        let leave = Leave { incarnation: FIRST, back_within: None, leave_token: FORGED };
         let template = from_member(&net, 2, Message::Leave(leave));
         for (kind, body, wait_ms) in bodies {
             let mut bytes = template.clone();
-            let pass = bytes.split_off(bytes.len() - Pass::LEN);
+            let session_token = bytes.split_off(bytes.len() - SessionToken::LEN);
             bytes[1] = kind;
             bytes.truncate(30);
             bytes.extend(body);
-            bytes.extend(pass);
+            bytes.extend(session_token);
             net.deliver(1, addr(2), &bytes);
             net.run(Duration::from_millis(wait_ms));
             prop_assert_eq!(net.holds(1, 3), Some(Liveness::Up));

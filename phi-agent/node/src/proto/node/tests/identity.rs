@@ -7,7 +7,7 @@ use super::faults::alarms;
 use crate::ident::{NodeId, SessionId};
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Change, Liveness};
-use crate::wire::{Challenge, Datagram, Message, Pass, Proof, Refusal, Refused};
+use crate::wire::{Challenge, Cookie, Datagram, Message, Refusal, Refused, SessionToken};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -134,19 +134,20 @@ fn long_after_a_partition_the_lower_session_stays() {
 fn deny(net: &mut Net, liar: u16) {
     let session = SessionId::from_bits(liar.into());
     let mut send = |message: Message| {
-        let datagram = Datagram { session, sequence: 1, pass: Pass::default(), message };
+        let datagram =
+            Datagram { session, sequence: 1, session_token: SessionToken::default(), message };
         net.deliver(1, addr(liar), &datagram.encode().expect("fits"));
     };
-    send(Message::Challenge(Challenge { proof: Proof([7; 16]) }));
+    send(Message::Challenge(Challenge { cookie: Cookie([7; 16]) }));
     let (_, _, answer) = net.transmissions.last().expect("an answer");
     let answer = Datagram::decode(answer).expect("legal").message;
     let join = if let Message::Join(join) = answer { Some(join) } else { None };
-    let proof = join.expect("the challenge of a member is answered").challenge;
-    let refused = Refused { proof, reason: Refusal::SameIdentity, known: None };
+    let cookie = join.expect("the challenge of a member is answered").challenge;
+    let refused = Refused { cookie, reason: Refusal::SameIdentity, known: None };
     let datagram = Datagram {
         session,
         sequence: 2,
-        pass: Pass::default(),
+        session_token: SessionToken::default(),
         message: Message::Refused(refused),
     };
     net.deliver(1, addr(liar), &datagram.encode().expect("fits"));

@@ -17,8 +17,8 @@ use crate::proto::{
     Node, NotDrained, Observers, Output, SeedState, Watch,
 };
 use crate::wire::{
-    DATAGRAM_BYTES_MAX, Datagram, Farewell, Finding, Kind, Labels, Message, Reason, Refusal, Rumor,
-    Span,
+    DATAGRAM_BYTES_MAX, Datagram, Kind, Labels, LeaveToken, Message, Reason, Refusal, Rumor, Span,
+    WireState,
 };
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -510,9 +510,10 @@ fn a_joiner_learns_who_is_away_and_for_how_long() {
 fn a_living_member_refutes_that_it_is_away() {
     let mut net = Net::cluster(4);
     let (id, incarnation) = (id(2), FIRST);
-    let finding = Finding::Away { left: Span::of(60 * SECOND), farewell: Farewell::default() };
+    let wire_state =
+        WireState::Away { left: Span::of(60 * SECOND), leave_token: LeaveToken::default() };
     for to in [1, 2, 4] {
-        send_rumor(&mut net, 3, to, Rumor::Found { id, incarnation, finding });
+        send_rumor(&mut net, 3, to, Rumor::Found { id, incarnation, wire_state });
     }
     net.run(5 * SECOND);
     assert_all_up(&net, &[1, 2, 3, 4]);
@@ -732,19 +733,19 @@ fn seeds_that_do_not_answer_are_reported() {
     net.kill(3);
     net.start(1, config(1, 1), &[2, 3, 4].map(addr));
     net.run(30 * SECOND);
-    let told = |net: &Net, index| -> Vec<SeedState> {
+    let reported = |net: &Net, index| -> Vec<SeedState> {
         let seeds = net.process(1).seeds.iter().filter(|(seed, _)| *seed == addr(index));
         seeds.map(|(_, state)| *state).collect()
     };
-    assert_eq!(told(&net, 2), [SeedState::Answers]);
-    assert_eq!(told(&net, 3), [SeedState::Refuses]);
-    assert_eq!(told(&net, 4), [SeedState::Silent]);
+    assert_eq!(reported(&net, 2), [SeedState::Answers]);
+    assert_eq!(reported(&net, 3), [SeedState::Refuses]);
+    assert_eq!(reported(&net, 4), [SeedState::Silent]);
     net.kill(2);
     net.run(30 * SECOND);
-    assert_eq!(told(&net, 2), [SeedState::Answers]);
+    assert_eq!(reported(&net, 2), [SeedState::Answers]);
     net.handle(1, Input::Internal(InternalInput::Forget(id(2))));
     net.run(30 * SECOND);
-    assert_eq!(told(&net, 2), [SeedState::Answers, SeedState::Refuses]);
+    assert_eq!(reported(&net, 2), [SeedState::Answers, SeedState::Refuses]);
 }
 
 /// Method: set the time back by 5 s, wake both nodes, and deliver old datagrams again. The detector

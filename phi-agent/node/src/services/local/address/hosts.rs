@@ -127,9 +127,9 @@ impl Host {
 
     fn published(&self) -> IpAddr {
         match self.known.place(self.freedom) {
-            Place::Member => MEMBER,
-            Place::Loopback => self.known.home.unwrap(),
-            Place::Elsewhere(ip) => ip.unwrap(),
+            ListenAddress::Member => MEMBER,
+            ListenAddress::Loopback => self.known.home.unwrap(),
+            ListenAddress::Elsewhere(ip) => ip.unwrap(),
         }
     }
 

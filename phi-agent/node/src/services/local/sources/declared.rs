@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::said::Said;
+use super::last_report::LastReport;
 use crate::services::CheckResult;
 use crate::services::failure::Evidence;
 use crate::services::local::address::{Freedom, Whereabouts};
@@ -15,19 +15,19 @@ use crate::services::local::check::{
 use crate::services::local::interruptions::{Interruptions, Stall, Stamp};
 use crate::services::local::saved::{Calendar, Saved, SavedPass};
 use crate::wire::service::ServiceReason::{self, AgentRestarted, Alive};
-use crate::wire::service::{Place, ServiceState};
+use crate::wire::service::{ListenAddress, ServiceState};
 
 #[derive(Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(in crate::services::local) struct ByCheck {
-    pub(super) said: Said,
-    state: State,
+    pub(super) last_report: LastReport,
+    state: DeclarationState,
     whereabouts: Whereabouts,
     /// Where an earlier declaration has passed at the same port, until this one passes itself.
     earlier_pass: Option<SavedPass>,
     /// Until when failed checks are no evidence, unless one passes before.
     warms_up: Option<Timestamp>,
-    /// When the check ended that `said` rests on, if one of this declaration has.
+    /// When the check ended that `last_report` rests on, if one of this declaration has.
     checked: Option<Stamp>,
     /// Whether the server has refused that check, and so has shown that it runs.
     pub(super) refuses_check: bool,
@@ -38,7 +38,7 @@ pub(in crate::services::local) struct ByCheck {
 }
 
 #[derive(Debug)]
-enum State {
+enum DeclarationState {
     /// The last process had this declaration. The settings of this one are not known yet.
     Restored {
         every: Duration,
@@ -51,15 +51,20 @@ enum State {
 
 impl ByCheck {
     /// Begins to check. What the `old` source has learnt counts only for the same declaration.
-    pub(super) fn new(declared: Declared, said: Said, old: Option<&Self>, now: Timestamp) -> Self {
+    pub(super) fn new(
+        declared: Declared,
+        last_report: LastReport,
+        old: Option<&Self>,
+        now: Timestamp,
+    ) -> Self {
         let same = old.filter(|it| it.passed() == Some(declared.digest()));
         let earlier = old.filter(|old| same.is_none() && old.has_served_at(&declared));
         Self {
-            said,
+            last_report,
             whereabouts: same.map_or_default(|it| it.whereabouts.clone()),
             earlier_pass: earlier.and_then(Self::last_pass),
             warms_up: declared.grace.map(|grace| now + grace),
-            state: State::Checking(Checker::new(declared, same.is_some(), now)),
+            state: DeclarationState::Checking(Checker::new(declared, same.is_some(), now)),
             checked: None,
             refuses_check: false,
             port_accepts: false,
@@ -84,8 +89,8 @@ impl ByCheck {
     pub(super) fn restore(saved: &Saved) -> Self {
         let passed = saved.passed.as_ref().map(|it| it.declaration);
         Self {
-            said: Said::restore(saved),
-            state: State::Restored { every: saved.every(), port: saved.port, passed },
+            last_report: LastReport::restore(saved),
+            state: DeclarationState::Restored { every: saved.every(), port: saved.port, passed },
             whereabouts: saved.passed.as_ref().map_or_default(|it| it.at.clone()),
             earlier_pass: None,
             warms_up: None,
@@ -98,8 +103,8 @@ impl ByCheck {
 
     pub(super) fn save(&self, saved: &mut Saved, calendar: Calendar) {
         saved.every = match &self.state {
-            State::Restored { every, .. } => *every,
-            State::Checking(checker) => checker.declared.every,
+            DeclarationState::Restored { every, .. } => *every,
+            DeclarationState::Checking(checker) => checker.declared.every,
         };
         saved.port = self.port();
         saved.warms_up_ms = self.warms_up.map(|at| calendar.unix_ms(at));
@@ -113,29 +118,32 @@ impl ByCheck {
 
     pub(super) fn reason(&self) -> ServiceReason {
         // An alarm outlasts a restart. All else may have changed in between.
-        let is_alarm = self.said.word.state() == ServiceState::Down;
-        if self.checker().is_some() || is_alarm { self.said.word } else { AgentRestarted }
+        let is_alarm = self.last_report.word.state() == ServiceState::Down;
+        if self.checker().is_some() || is_alarm { self.last_report.word } else { AgentRestarted }
     }
 
     pub(super) fn evidence(&self, interruptions: &Interruptions) -> Evidence<'static> {
         if !self.checked.is_some_and(|ended| interruptions.is_result_current(ended)) {
             return Evidence::Outdated;
         }
-        Evidence::Check { is_confirmed: self.said.says_failed(), warms_up: self.warms_up.is_some() }
+        Evidence::Check {
+            is_confirmed: self.last_report.says_failed(),
+            warms_up: self.warms_up.is_some(),
+        }
     }
 
     pub(super) fn is_fallback(&self) -> bool {
-        self.said.is_failed_check() && self.port_accepts && self.has_served
+        self.last_report.is_failed_check() && self.port_accepts && self.has_served
     }
 
     pub(super) const fn port(&self) -> Option<NonZeroU16> {
         match &self.state {
-            State::Restored { port, .. } => *port,
-            State::Checking(checker) => Some(checker.declared.port),
+            DeclarationState::Restored { port, .. } => *port,
+            DeclarationState::Checking(checker) => Some(checker.declared.port),
         }
     }
 
-    pub(super) fn place(&self) -> Place {
+    pub(super) fn place(&self) -> ListenAddress {
         let known = self.earlier_pass.as_ref().map_or(&self.whereabouts, |pass| &pass.at);
         known.place(self.checker().map_or(Freedom::Stays, |it| it.declared.freedom()))
     }
@@ -150,7 +158,7 @@ impl ByCheck {
 
     /// Repeats the check at once if a stall has outdated its result.
     pub(super) fn credit(&mut self, stall: Stall, now: Timestamp) {
-        if let State::Checking(checker) = &mut self.state
+        if let DeclarationState::Checking(checker) = &mut self.state
             && stall.is_long
         {
             checker.hurry(now);
@@ -159,9 +167,9 @@ impl ByCheck {
 
     /// Asks for new evidence. A slow server may be back, and the check that shows it under way.
     pub(super) fn on_maintenance_end(&mut self, now: Timestamp) {
-        if let State::Checking(checker) = &mut self.state {
+        if let DeclarationState::Checking(checker) = &mut self.state {
             checker.counts_from = now;
-            if std::mem::take(&mut self.said.is_evidence) {
+            if std::mem::take(&mut self.last_report.is_evidence) {
                 checker.hurry(now);
             }
         }
@@ -169,7 +177,7 @@ impl ByCheck {
 
     /// Repeats the check at once if it had to guess the address, which the agent knows now.
     pub(super) fn on_first_member(&mut self, now: Timestamp) {
-        if let State::Checking(checker) = &mut self.state
+        if let DeclarationState::Checking(checker) = &mut self.state
             && self.whereabouts.is_provisional()
         {
             checker.hurry(now);
@@ -193,7 +201,7 @@ impl ByCheck {
         stamp: Stamp,
         now: Timestamp,
     ) -> Option<OwnCheck> {
-        let State::Checking(checker) = &mut self.state else { return None };
+        let DeclarationState::Checking(checker) = &mut self.state else { return None };
         if !checker.take_turn(id.number, stamp, now) {
             return None;
         }
@@ -215,7 +223,7 @@ impl ByCheck {
         interruptions: &Interruptions,
         now: Timestamp,
     ) -> bool {
-        let State::Checking(checker) = &mut self.state else { return false };
+        let DeclarationState::Checking(checker) = &mut self.state else { return false };
         if !checker.awaits(checked.id.number) {
             return false;
         }
@@ -227,7 +235,7 @@ impl ByCheck {
             self.earlier_pass = None;
         }
         if let Some(found) = checker.on_result(&checked.result, interruptions, now) {
-            self.said = Said::new(found.reason, found.message, found.is_evidence);
+            self.last_report = LastReport::new(found.reason, found.message, found.is_evidence);
             self.checked = Some(interruptions.stamp());
             self.refuses_check = found.blame == Blame::Declaration;
             self.port_accepts = checked.sighting.is_some();
@@ -245,12 +253,14 @@ impl ByCheck {
     /// Returns the digest of the declaration, if one of its checks has ever passed.
     fn passed(&self) -> Option<u64> {
         match &self.state {
-            State::Restored { passed, .. } => *passed,
-            State::Checking(checker) => checker.has_passed.then(|| checker.declared.digest()),
+            DeclarationState::Restored { passed, .. } => *passed,
+            DeclarationState::Checking(checker) => {
+                checker.has_passed.then(|| checker.declared.digest())
+            }
         }
     }
 
     const fn checker(&self) -> Option<&Checker> {
-        if let State::Checking(checker) = &self.state { Some(checker) } else { None }
+        if let DeclarationState::Checking(checker) = &self.state { Some(checker) } else { None }
     }
 }

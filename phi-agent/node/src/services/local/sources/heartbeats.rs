@@ -80,7 +80,7 @@ impl ByHeartbeats {
             return Evidence::Nothing;
         }
         self.reports.evidence_of_word().unwrap_or_else(|| Evidence::Heartbeats {
-            says_failed: self.reports.said.says_failed(),
+            says_failed: self.reports.last_report.says_failed(),
             have_stopped: self.reports.has_stopped(),
         })
     }

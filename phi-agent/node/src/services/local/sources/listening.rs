@@ -24,14 +24,14 @@ const FIRST_WAIT_MAX: Duration = Duration::from_secs(30);
 
 #[derive(Clone, Debug, Default)]
 pub(super) struct Listening {
-    state: State,
+    state: ListenState,
     /// The sockets at the last connect.
     listeners: Listeners,
     look_at: Timestamp,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-enum State {
+enum ListenState {
     /// The port has never accepted, and its refusals mean nothing.
     #[default]
     Ignored,
@@ -42,7 +42,7 @@ enum State {
 }
 
 impl Listening {
-    fn of(state: State) -> Self {
+    fn of(state: ListenState) -> Self {
         Self { state, ..Self::default() }
     }
 
@@ -50,49 +50,52 @@ impl Listening {
     /// this agent, as after the loss of its disk, may be listed already.
     pub(super) fn awaited(running_for: Duration, now: Timestamp) -> Self {
         let rest = FIRST_WAIT_MAX.checked_sub(running_for);
-        Self::of(rest.map_or(State::Ignored, |rest| State::Awaited { until: now + rest }))
+        Self::of(
+            rest.map_or(ListenState::Ignored, |rest| ListenState::Awaited { until: now + rest }),
+        )
     }
 
     /// Continues with the `state` that an earlier process of the agent has saved. A port that has
     /// never accepted is not awaited, because its server may be listed already.
     pub(super) fn restore(state: Option<PortState>) -> Self {
-        Self::of(state.map_or(State::Ignored, State::Known))
+        Self::of(state.map_or(ListenState::Ignored, ListenState::Known))
     }
 
     /// Returns what holds for the next run of the program, which has yet to open the port.
     pub(super) fn for_next_run(&self, now: Timestamp) -> Self {
         match self.state {
-            State::Ignored => Self::default(),
-            State::Awaited { .. } => Self::awaited(Duration::ZERO, now),
-            State::Known(_) => Self::of(State::Known(PortState::Closed)),
+            ListenState::Ignored => Self::default(),
+            ListenState::Awaited { .. } => Self::awaited(Duration::ZERO, now),
+            ListenState::Known(_) => Self::of(ListenState::Known(PortState::Closed)),
         }
     }
 
     /// Returns `None` if the port has never accepted.
     pub(super) const fn state(&self) -> Option<PortState> {
-        if let State::Known(state) = self.state { Some(state) } else { None }
+        if let ListenState::Known(state) = self.state { Some(state) } else { None }
     }
 
     pub(super) const fn is_closed(&self) -> bool {
-        matches!(self.state, State::Awaited { .. } | State::Known(PortState::Closed))
+        matches!(self.state, ListenState::Awaited { .. } | ListenState::Known(PortState::Closed))
     }
 
     pub(super) fn expire(&mut self, now: Timestamp) {
-        if matches!(self.state, State::Awaited { until } if now >= until) {
-            self.state = State::Ignored;
+        if matches!(self.state, ListenState::Awaited { until } if now >= until) {
+            self.state = ListenState::Ignored;
         }
     }
 
     pub(super) fn on_result(&mut self, checked: &Checked) {
         self.listeners.clone_from(&checked.listeners);
         self.state = match self.state {
-            _ if checked.result == CheckResult::Passed => State::Known(PortState::Open),
-            State::Known(_) if checked.is_refused() => State::Known(PortState::Closed),
-            State::Awaited { .. } if checked.has_udp_socket || !checked.is_refused() => {
-                State::Ignored
+            _ if checked.result == CheckResult::Passed => ListenState::Known(PortState::Open),
+            ListenState::Known(_) if checked.is_refused() => ListenState::Known(PortState::Closed),
+            ListenState::Awaited { .. } if checked.has_udp_socket || !checked.is_refused() => {
+                ListenState::Ignored
             }
             // A timeout changes nothing that is known: the queue of a busy server may only be full.
-            state @ (State::Ignored | State::Awaited { .. } | State::Known(_)) => state,
+            state
+            @ (ListenState::Ignored | ListenState::Awaited { .. } | ListenState::Known(_)) => state,
         };
     }
 
@@ -103,7 +106,7 @@ impl Listening {
 
     /// Returns the condition for a connect, if a look is due.
     pub(super) fn take_look(&mut self, now: Timestamp) -> Option<Trigger> {
-        if self.state == State::Ignored || now < self.look_at {
+        if self.state == ListenState::Ignored || now < self.look_at {
             return None;
         }
         self.look_at = now + LOOK;

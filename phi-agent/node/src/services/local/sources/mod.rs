@@ -14,13 +14,13 @@
 mod comeback;
 mod declared;
 mod heartbeats;
+mod last_report;
 mod listening;
 mod port;
 mod reporter;
 mod reports;
 mod restored;
 mod runs;
-mod said;
 
 use std::num::NonZeroU16;
 use std::time::Duration;
@@ -33,14 +33,14 @@ use super::job::DeclaredJob;
 use super::report::{Beat, Reporter, ServiceError, Source};
 use super::saved::{Calendar, Saved};
 use crate::services::failure::Evidence;
-use crate::wire::service::{Place, ServiceReason};
+use crate::wire::service::{ListenAddress, ServiceReason};
 use declared::ByCheck;
 use heartbeats::ByHeartbeats;
+use last_report::LastReport;
 use port::Port;
 use reporter::ByReporter;
 pub(super) use reports::Reports;
 use runs::ByRuns;
-use said::Said;
 
 /// How the agent learns the state of a service.
 #[derive(Debug)]
@@ -80,7 +80,7 @@ impl Watch {
             Self::Reporter(it) => it.save(saved, calendar),
             Self::Heartbeats(it) => it.save(saved, calendar),
         }
-        self.said().save(self.reason(), saved);
+        self.last_report().save(self.reason(), saved);
         saved.fallback = self.is_fallback();
     }
 
@@ -109,8 +109,8 @@ impl Watch {
         if old.is_some_and(|it| it.is_for(declared)) {
             return;
         }
-        let said = self.said().handed_over(self.reason());
-        let mut new = ByCheck::new(declared.clone(), said, old, now);
+        let last_report = self.last_report().handed_over(self.reason());
+        let mut new = ByCheck::new(declared.clone(), last_report, old, now);
         if self.has_served_at(declared) {
             new.keep_serving(self.is_fallback());
         }
@@ -125,7 +125,7 @@ impl Watch {
         }
         let serves = self.reason() == ServiceReason::Alive && !self.is_port_closed();
         let is_same_socket = self.port() == Some(declared.port)
-            && self.place() == Place::Member
+            && self.place() == ListenAddress::Member
             && declared.address.is_none();
         is_same_socket && (serves || self.is_fallback())
     }
@@ -224,12 +224,12 @@ impl Watch {
         }
     }
 
-    pub(super) const fn said(&self) -> &Said {
+    pub(super) const fn last_report(&self) -> &LastReport {
         match self {
-            Self::Declared(it) => &it.said,
-            Self::Job(it) => &it.said,
-            Self::Reporter(it) => &it.reports.said,
-            Self::Heartbeats(it) => &it.reports.said,
+            Self::Declared(it) => &it.last_report,
+            Self::Job(it) => &it.last_report,
+            Self::Reporter(it) => &it.reports.last_report,
+            Self::Heartbeats(it) => &it.reports.last_report,
         }
     }
 
@@ -241,11 +241,11 @@ impl Watch {
         }
     }
 
-    pub(super) fn place(&self) -> Place {
+    pub(super) fn place(&self) -> ListenAddress {
         if let Self::Declared(it) = self {
             return it.place();
         }
-        self.reports().and_then(|it| it.port.as_ref()).map_or(Place::Member, Port::place)
+        self.reports().and_then(|it| it.port.as_ref()).map_or(ListenAddress::Member, Port::place)
     }
 
     /// Returns whether the server has refused the last declared check.

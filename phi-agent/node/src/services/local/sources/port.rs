@@ -10,7 +10,7 @@ use super::listening::Listening;
 use crate::services::CheckResult;
 use crate::services::local::address::{Freedom, Search, Whereabouts};
 use crate::services::local::check::{Checked, Trigger};
-use crate::wire::service::Place;
+use crate::wire::service::ListenAddress;
 
 /// So many connects in a row must fail.
 const MISSES: u8 = 8;
@@ -133,7 +133,7 @@ impl Port {
         }
     }
 
-    pub(super) fn place(&self) -> Place {
+    pub(super) fn place(&self) -> ListenAddress {
         self.whereabouts.place(Freedom::FollowsMoves)
     }
 
@@ -175,7 +175,7 @@ impl Port {
         let pause = match (is_needed, self.unanswered) {
             (true, 1..=MISSES) => QUICK,
             (true, _) => STEADY,
-            (false, _) if is_found && self.place() == Place::Member => return false,
+            (false, _) if is_found && self.place() == ListenAddress::Member => return false,
             (false, _) if is_found => ELSEWHERE,
             (false, misses) => (QUICK * (1 << misses.min(8))).min(RARE),
         };

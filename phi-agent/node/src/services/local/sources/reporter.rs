@@ -149,23 +149,23 @@ impl ByReporter {
     pub(super) fn reason(&self) -> ServiceReason {
         // If the silence is the reporter's, the port speaks for the service. A hang is not that.
         let may_work = self.is_followed()
-            && self.reports.said.word != Silent
+            && self.reports.last_report.word != Silent
             && self.reports.port.as_ref().is_some_and(Port::may_be_open);
         let reason = self.reports.reason();
         if reason == Silent && may_work { Unreported } else { reason }
     }
 
     pub(super) fn evidence(&self, blames_silence: bool) -> Evidence<'static> {
-        let said = &self.reports.said;
+        let last_report = &self.reports.last_report;
         match self.contact {
             Contact::Lost if blames_silence => Evidence::Reporter { says_failed: true },
             Contact::Lost => Evidence::Port {
-                last: said.reason(),
+                last: last_report.reason(),
                 has_closed: self.reports.port.as_ref().is_some_and(Port::has_closed),
             },
             _ if self.reports.is_from_disk() => Evidence::Outdated,
             Contact::Alive | Contact::Finished => {
-                let own = Evidence::Reporter { says_failed: said.says_failed() };
+                let own = Evidence::Reporter { says_failed: last_report.says_failed() };
                 self.reports.evidence_of_word().unwrap_or(own)
             }
         }
@@ -179,7 +179,8 @@ impl ByReporter {
     pub(super) fn is_port_needed(&self) -> bool {
         match self.contact {
             Contact::Lost => {
-                self.reports.port.is_some() && failure::should_listen(self.reports.said.reason())
+                self.reports.port.is_some()
+                    && failure::should_listen(self.reports.last_report.reason())
             }
             Contact::Alive | Contact::Finished => self.reports.needs_port_after_crash(),
         }
@@ -188,7 +189,7 @@ impl ByReporter {
     pub(super) fn take_check(&mut self, id: CheckId, now: Timestamp) -> Option<OwnCheck> {
         let is_needed = self.is_port_needed() || self.is_ailing();
         // While the reporter works, the only aim is to see the port work.
-        let is_wanted = self.is_followed() && self.reports.said.reason() == Alive;
+        let is_wanted = self.is_followed() && self.reports.last_report.reason() == Alive;
         if !is_needed && !is_wanted {
             return None;
         }
@@ -214,7 +215,7 @@ impl ByReporter {
 
     /// Returns whether the service has been up, and now fails its check.
     fn is_ailing(&self) -> bool {
-        self.has_been_up && self.is_followed() && self.reports.said.is_failed_check()
+        self.has_been_up && self.is_followed() && self.reports.last_report.is_failed_check()
     }
 
     /// Returns whether the reporter has promised more reports.

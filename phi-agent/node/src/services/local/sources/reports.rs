@@ -6,10 +6,10 @@ use std::time::Duration;
 use phi_core::{Calibrated, Detector, Phi, Threshold, Timestamp};
 
 use super::comeback::Comeback;
+use super::last_report::LastReport;
 use super::listening::Listening;
 use super::port::Port;
 use super::restored::{RECONNECT, Restored};
-use super::said::Said;
 use crate::services::failure::Evidence;
 use crate::services::local::check::{CheckId, Checked, OwnCheck};
 use crate::services::local::interruptions::{Interruptions, Stamp};
@@ -33,7 +33,7 @@ const PORT_WAIT: Duration = Duration::from_secs(3);
 
 #[derive(Clone, Debug)]
 pub(in crate::services::local) struct Reports {
-    pub(super) said: Said,
+    pub(super) last_report: LastReport,
     pub(super) port: Option<Port>,
     schedule: Schedule,
     /// It gets the heartbeats. They also stop while a program hangs.
@@ -78,7 +78,7 @@ impl Reports {
     pub(super) fn new(every: Duration, now: Timestamp) -> Result<Self, ServiceError> {
         let comeback = Comeback::NotExpected;
         Ok(Self {
-            said: Said::new(Starting, "", false),
+            last_report: LastReport::new(Starting, "", false),
             port: None,
             schedule: Schedule { every, grace: None, warms_up: None, comeback },
             detector: detector(every, now)?,
@@ -96,7 +96,7 @@ impl Reports {
         let now = calendar.now;
         let mut it = Self::new(saved.every(), now).ok()?;
         let is_overdue = saved.reason == Some(Overdue);
-        it.said = Said::restore(saved);
+        it.last_report = LastReport::restore(saved);
         it.has_stopped = saved.reason == Some(Silent);
         it.port = saved.port.map(if it.has_stopped { Port::closed } else { Port::new });
         if let Some(port) = &mut it.port {
@@ -107,7 +107,7 @@ impl Reports {
         let grace = it.schedule.grace.unwrap_or_default();
         it.schedule.warms_up = saved.warms_up_ms.map(|ms| calendar.at(ms, grace));
 
-        let word = it.said.word;
+        let word = it.last_report.word;
         let stored = saved.deadline_ms.map(|ms| Stored::new(ms, it.limit(), now));
         let deadline = stored.map(|stored| stored.at(calendar));
         it.schedule.comeback = match deadline {
@@ -116,7 +116,7 @@ impl Reports {
             Some(_) | None => Comeback::since_boot(saved, now).unwrap_or(Comeback::NotExpected),
         };
         if matches!(it.schedule.comeback, Comeback::SinceBoot { .. }) {
-            "it has not started since the boot".clone_into(&mut it.said.message);
+            "it has not started since the boot".clone_into(&mut it.last_report.message);
         }
         let wait = if word == Ended {
             // It may have started since. Its first report is worth a short wait.
@@ -159,7 +159,7 @@ impl Reports {
         let is_ahead = at > calendar.now;
         restored.due_at = Some(at);
         restored.is_unmonitored &= !is_ahead;
-        if self.said.word == Alive {
+        if self.last_report.word == Alive {
             restored.waits_until = at.max(restored.soonest());
             restored.is_in_doubt &= !is_ahead;
             self.has_stopped &= !is_ahead;
@@ -183,7 +183,7 @@ impl Reports {
         }
         restored.lost.get_or_insert(Lost::LastRun);
         if is_down {
-            self.said = Said::new(Alive, "", false);
+            self.last_report = LastReport::new(Alive, "", false);
             self.has_stopped = false;
             self.schedule.comeback = Comeback::NotExpected;
             restored.is_in_doubt = true;
@@ -201,7 +201,7 @@ impl Reports {
     ) {
         let deadline = match self.restored {
             _ if reason.state() == ServiceState::Down => None,
-            _ if self.said.reason() != Alive => match self.schedule.comeback {
+            _ if self.last_report.reason() != Alive => match self.schedule.comeback {
                 Comeback::NotExpected | Comeback::AfterBoot { .. } | Comeback::SinceBoot { .. } => {
                     None
                 }
@@ -277,12 +277,12 @@ impl Reports {
         // A program that hangs sends no heartbeat.
         if beat.reason != Silent {
             self.on_heartbeat(now);
-            let is_other_word = beat.reason != self.said.reason();
+            let is_other_word = beat.reason != self.last_report.reason();
             if is_other_word || terms.is_new_end || terms.grace != before.grace {
                 self.expect_comeback(beat, now);
             }
         }
-        self.set_said(Said::of(beat));
+        self.set_said(LastReport::of(beat));
         if now - beat.check_age < self.checks_count_from {
             self.discount_check();
         }
@@ -296,7 +296,7 @@ impl Reports {
     }
 
     const fn discount_check(&mut self) {
-        self.said.is_evidence &= !self.said.is_failed_check();
+        self.last_report.is_evidence &= !self.last_report.is_failed_check();
     }
 
     fn on_heartbeat(&mut self, now: Timestamp) {
@@ -317,25 +317,25 @@ impl Reports {
         };
     }
 
-    fn set_said(&mut self, said: Said) {
+    fn set_said(&mut self, last_report: LastReport) {
         // The port is tried at once: at a crash, and again when the last process has ended.
         if let Some(port) = &mut self.port
-            && said.is_crash()
+            && last_report.is_crash()
         {
-            if !self.said.is_crash() {
+            if !self.last_report.is_crash() {
                 port.forget_crash();
                 port.start_again();
-            } else if self.said.is_evidence != said.is_evidence {
+            } else if self.last_report.is_evidence != last_report.is_evidence {
                 port.start_again();
             }
         }
         if let Some(port) = &mut self.port
-            && said.word == Alive
-            && self.said.reason() != Alive
+            && last_report.word == Alive
+            && self.last_report.reason() != Alive
         {
             port.search_again();
         }
-        self.said = said;
+        self.last_report = last_report;
     }
 
     /// Draws the conclusions from all silence until `then`. A silence below `limit` never counts.
@@ -348,7 +348,7 @@ impl Reports {
             return;
         }
         let is_due = self.schedule.comeback.due_at().is_some_and(|at| then >= at);
-        let is_expected = matches!(self.said.reason(), Alive | Starting);
+        let is_expected = matches!(self.last_report.reason(), Alive | Starting);
         if let Some(restored) = &mut self.restored {
             restored.is_in_doubt = false;
             restored.is_unmonitored = (is_due || is_expected) && restored.may_have_run(limit, then);
@@ -381,21 +381,21 @@ impl Reports {
 
     /// Returns the reason, if any silence is that of the service itself.
     pub(super) fn reason(&self) -> ServiceReason {
-        let said = self.said.reason();
-        match said.state() {
-            ServiceState::Down => said,
+        let last_report = self.last_report.reason();
+        match last_report.state() {
+            ServiceState::Down => last_report,
             _ if self.has_stopped => Silent,
             _ if self.schedule.comeback == Comeback::Overdue => Overdue,
             _ if self.restored.is_some_and(|it| it.is_unmonitored) => DeadlineLost,
             _ if self.restored.is_some_and(|it| it.is_in_doubt) => AgentRestarted,
-            ServiceState::Up | ServiceState::Ended | ServiceState::Unknown => said,
+            ServiceState::Up | ServiceState::Ended | ServiceState::Unknown => last_report,
         }
     }
 
     /// Returns the evidence of a crash or a failed check, which is the same from each source.
     pub(super) fn evidence_of_word(&self) -> Option<Evidence<'static>> {
-        let says_failed = self.said.says_failed();
-        if self.said.is_crash() {
+        let says_failed = self.last_report.says_failed();
+        if self.last_report.is_crash() {
             return Some(Evidence::Crash {
                 is_gone: says_failed,
                 has_port_closed: self.port.as_ref().is_some_and(Port::has_closed),
@@ -404,7 +404,7 @@ impl Reports {
         }
         let warms_up = self.schedule.warms_up.is_some();
         let check = Evidence::Check { is_confirmed: says_failed, warms_up };
-        self.said.is_failed_check().then_some(check)
+        self.last_report.is_failed_check().then_some(check)
     }
 
     /// Records that a report or the result of a connect has come.
@@ -420,7 +420,7 @@ impl Reports {
     /// Returns whether the last word is only from the disk. The report of a hang is no heartbeat,
     /// but it is a word.
     pub(super) fn is_from_disk(&self) -> bool {
-        self.restored.is_some() && self.said.word != Silent
+        self.restored.is_some() && self.last_report.word != Silent
     }
 
     /// Returns whether time alone can change the reason.
@@ -434,7 +434,7 @@ impl Reports {
     /// Returns whether the port can show that a crashed program is back, or that its rest works.
     pub(super) fn needs_port_after_crash(&self) -> bool {
         // Nothing that the port does makes a crash from the disk evidence.
-        let is_current_crash = self.said.is_crash() && self.restored.is_none();
+        let is_current_crash = self.last_report.is_crash() && self.restored.is_none();
         is_current_crash && self.port.as_ref().is_some_and(|port| !port.outlives_program())
     }
 
@@ -459,7 +459,11 @@ impl Reports {
 
     pub(super) fn on_connect(&mut self, checked: &Checked, stamp: Stamp, now: Timestamp) {
         if let Some(port) = self.port.as_mut().filter(|it| it.number == checked.port) {
-            port.on_result(checked, self.said.is_crash().then_some(self.said.is_evidence), now);
+            port.on_result(
+                checked,
+                self.last_report.is_crash().then_some(self.last_report.is_evidence),
+                now,
+            );
             self.confirm(stamp);
         }
     }
@@ -500,7 +504,7 @@ impl Reports {
     pub(in crate::services::local) fn has_ended_for_good(&self) -> bool {
         let is_awaited =
             matches!(self.schedule.comeback, Comeback::SinceBoot { .. } | Comeback::Overdue);
-        self.said.word == Ended && self.schedule.grace.is_none() && !is_awaited
+        self.last_report.word == Ended && self.schedule.grace.is_none() && !is_awaited
     }
 
     /// See [`Comeback::awaited`].
@@ -538,7 +542,7 @@ impl Reports {
             (_, Some(restored)) => restored.due_at,
             (_, None) => {
                 // After an end without a grace period, silence does not count.
-                let is_expected = matches!(self.said.reason(), Alive | Starting);
+                let is_expected = matches!(self.last_report.reason(), Alive | Starting);
                 is_expected.then(|| self.heard + self.limit())
             }
         }

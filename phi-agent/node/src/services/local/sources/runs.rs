@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use super::last_report::LastReport;
 use super::reports::Reports;
-use super::said::Said;
 use crate::services::failure::Evidence;
 use crate::services::job_times::{JobTimes, LastSuccess};
 use crate::services::local::job::DeclaredJob;
@@ -25,7 +25,7 @@ use crate::wire::service::{Service, ServiceState};
 pub(in crate::services::local) struct ByRuns {
     /// The result of the last run, or an alarm that no deadline explains any more. Before the first
     /// run, the word is `Starting`.
-    pub(super) said: Said,
+    pub(super) last_report: LastReport,
     every: Duration,
     grace: Duration,
     due_at: Timestamp,
@@ -61,7 +61,7 @@ impl ByRuns {
     pub(super) fn new(job: &DeclaredJob, calendar: Calendar) -> Self {
         let now = calendar.now;
         Self {
-            said: Said::new(Starting, "", false),
+            last_report: LastReport::new(Starting, "", false),
             every: job.every,
             grace: job.grace,
             due_at: now + job.every + job.grace,
@@ -82,20 +82,22 @@ impl ByRuns {
         let mut adopted = Self::new(job, calendar);
         // The heartbeats of a `phi beat` whose program still runs are no success.
         let is_fresh_word = reports.restored().is_none() && !is_running;
-        if reports.said.word == Alive && is_fresh_word {
+        if reports.last_report.word == Alive && is_fresh_word {
             let unix_ms = calendar.past_unix_ms(reports.heard());
             adopted.last_success = LastSuccess::At { unix_ms };
-        } else if reports.said.word != Starting {
+        } else if reports.last_report.word != Starting {
             adopted.last_success = LastSuccess::Unknown;
         }
         if reports.reason().state() == ServiceState::Down {
-            let has_failed_run = reports.said.reason().state() == ServiceState::Down;
-            adopted.said = if has_failed_run { reports.said.clone() } else { overdue(false) };
+            let has_failed_run = reports.last_report.reason().state() == ServiceState::Down;
+            adopted.last_report =
+                if has_failed_run { reports.last_report.clone() } else { overdue(false) };
             return adopted;
         }
         let Some(due_at) = reports.deadline().filter(|_| !is_running) else { return adopted };
-        let word = if reports.said.word == Detached { Ended } else { reports.said.word };
-        adopted.said = Said::new(word, "", false);
+        let word =
+            if reports.last_report.word == Detached { Ended } else { reports.last_report.word };
+        adopted.last_report = LastReport::new(word, "", false);
         adopted.due_at = due_at;
         adopted.restored = reports.restored().map(|restored| FromDisk {
             since: restored.since,
@@ -111,17 +113,17 @@ impl ByRuns {
         let (every, grace) = (saved.every(), saved.grace.unwrap_or_default());
         let deadline = saved.deadline_ms.map(|ms| Stored::new(ms, every + grace, now));
         let is_overdue = saved.reason == Some(Overdue);
-        let mut said = if is_overdue { overdue(false) } else { Said::restore(saved) };
+        let mut last_report = if is_overdue { overdue(false) } else { LastReport::restore(saved) };
         // Unlike the last word of a server, the result of a run does not go out of date.
-        said.is_evidence = saved.failed.unwrap_or(!is_overdue);
+        last_report.is_evidence = saved.failed.unwrap_or(!is_overdue);
         let last_success = saved.last_success.unwrap_or_else(|| match saved.deadline_ms {
-            Some(deadline_ms) if said.word == Alive => {
+            Some(deadline_ms) if last_report.word == Alive => {
                 LastSuccess::before(deadline_ms, every + grace)
             }
             Some(_) | None => LastSuccess::Unknown,
         });
         Self {
-            said,
+            last_report,
             last_success,
             cleared: saved.cleared_after.map_or(Cleared::Unknown, Cleared::After),
             every,
@@ -156,7 +158,7 @@ impl ByRuns {
         self.judge(now);
         if self.reason() == Overdue {
             // A later deadline must not clear the alarm.
-            self.said = overdue(self.has_failed());
+            self.last_report = overdue(self.has_failed());
         }
         let old_limit = self.limit();
         (self.every, self.grace) = (job.every, job.grace);
@@ -187,7 +189,7 @@ impl ByRuns {
             self.last_success = LastSuccess::At { unix_ms: calendar.unix_ms(calendar.now) };
             self.cleared = Cleared::JustNow;
         }
-        self.said = Said::of(&result);
+        self.last_report = LastReport::of(&result);
         self.restored = None;
         Ok(true)
     }
@@ -226,7 +228,7 @@ impl ByRuns {
         version: Version,
         is_unsaved: bool,
     ) {
-        let is_new = self.restored.is_none() && self.said.word == Starting;
+        let is_new = self.restored.is_none() && self.last_report.word == Starting;
         let is_doubted = self.restored.is_some() && is_unsaved;
         let is_later = matches!(self.cleared, Cleared::After(cleared) if cleared < version);
         let has_missed_alarm = is_later && last.has_job_alarm() && !self.is_down();
@@ -241,16 +243,17 @@ impl ByRuns {
         // A maintenance hides that the job is overdue.
         let reason = last.planned.unwrap_or(last.reason);
         if reason.state() == ServiceState::Down {
-            self.said = if reason.is_reportable() { Said::recall(last) } else { overdue(false) };
-            self.said.is_evidence = last.failed == Some(true);
+            self.last_report =
+                if reason.is_reportable() { LastReport::recall(last) } else { overdue(false) };
+            self.last_report.is_evidence = last.failed == Some(true);
         } else if reason == Alive && is_doubted {
-            self.said = Said::new(Alive, "", false);
+            self.last_report = LastReport::new(Alive, "", false);
         }
     }
 
     pub(super) fn reason(&self) -> ServiceReason {
         if self.has_alarm_on_record() || !self.is_past_deadline() {
-            return self.said.word;
+            return self.last_report.word;
         }
         let may_have_run = self.restored.is_some_and(|restored| {
             restored.may_have_missed_runs && self.judged_until < restored.since + self.limit()
@@ -294,7 +297,7 @@ impl ByRuns {
     }
 
     fn has_failed(&self) -> bool {
-        self.said.says_failed() || self.has_seen_deadline_pass()
+        self.last_report.says_failed() || self.has_seen_deadline_pass()
     }
 
     fn is_down(&self) -> bool {
@@ -303,7 +306,7 @@ impl ByRuns {
 
     /// Returns whether the job is down whatever its deadline says.
     fn has_alarm_on_record(&self) -> bool {
-        self.said.word.state() == ServiceState::Down
+        self.last_report.word.state() == ServiceState::Down
     }
 
     fn is_past_deadline(&self) -> bool {
@@ -325,6 +328,6 @@ impl ByRuns {
     }
 }
 
-fn overdue(is_evidence: bool) -> Said {
-    Said::new(Overdue, "", is_evidence)
+fn overdue(is_evidence: bool) -> LastReport {
+    LastReport::new(Overdue, "", is_evidence)
 }

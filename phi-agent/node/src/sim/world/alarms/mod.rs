@@ -14,7 +14,7 @@ use phi_core::Timestamp;
 
 use super::World;
 use super::script::{self, AWAY_ON_STOP, SECOND, Script};
-use crate::sim::history::{Finding, Moment};
+use crate::sim::history::{Moment, Violation};
 use crate::sim::outcome::Outcome;
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
@@ -42,7 +42,7 @@ struct Site {
     /// For how long some agent had to show an alarm.
     in_force: Duration,
     /// Only the first one counts, because a wrong state is wrong at many looks.
-    violation: Option<Finding>,
+    violation: Option<Violation>,
 }
 
 /// Runs one site. The scenario gives the most hosts, and the time in which episodes begin.
@@ -129,7 +129,7 @@ impl Site {
 
     fn report(&mut self, text: String) {
         let at = self.world.elapsed();
-        self.violation.get_or_insert(Finding { at, checker: CHECKER, text });
+        self.violation.get_or_insert(Violation { at, checker: CHECKER, text });
     }
 
     /// Counts an event on `hosts`, and adds it to the story.

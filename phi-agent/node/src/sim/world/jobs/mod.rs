@@ -17,7 +17,7 @@ use crate::ident::Name;
 use crate::proto::{Leave, Liveness};
 use crate::services::{DeclaredJob, JOB_EVERY_MIN};
 use crate::sim::facts::Phase;
-use crate::sim::history::{Finding, Moment};
+use crate::sim::history::{Moment, Violation};
 use crate::sim::outcome::Outcome;
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
@@ -48,7 +48,7 @@ struct Site {
     started: Timestamp,
     next_look: Timestamp,
     /// Only the first one counts, because a wrong state is wrong at many looks.
-    violation: Option<Finding>,
+    violation: Option<Violation>,
 }
 
 #[derive(Debug)]
@@ -318,7 +318,7 @@ impl Script for Site {
         }
         if self.violation.is_none() {
             let at = self.world.elapsed();
-            self.violation = self.wrong_view().map(|text| Finding { at, checker: "jobs", text });
+            self.violation = self.wrong_view().map(|text| Violation { at, checker: "jobs", text });
         }
     }
 }

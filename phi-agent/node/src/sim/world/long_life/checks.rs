@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::{Checked, Life, SECOND};
 use crate::ident::NodeId;
 use crate::proto::{Liveness, Node, TOMBSTONES_KEPT};
-use crate::sim::history::Finding;
+use crate::sim::history::Violation;
 use crate::sim::place::HostId;
 use crate::sim::process::Process;
 
@@ -201,8 +201,8 @@ impl Life {
         Ok(())
     }
 
-    pub(super) fn violation(&self, checker: &'static str, text: String) -> Finding {
-        Finding { at: self.world.elapsed(), checker, text }
+    pub(super) fn violation(&self, checker: &'static str, text: String) -> Violation {
+        Violation { at: self.world.elapsed(), checker, text }
     }
 
     fn node(&self, host: HostId) -> Option<&Node> {

@@ -14,7 +14,7 @@ use phi_core::Timestamp;
 
 use super::World;
 use super::script::{self, SECOND, Script};
-use crate::sim::history::{Finding, Moment};
+use crate::sim::history::{Moment, Violation};
 use crate::sim::outcome::Outcome;
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
@@ -37,11 +37,11 @@ struct Life {
     rng: SimRng,
     next_look: Timestamp,
     /// The first one that a look has found while time passed.
-    split_brain: Option<Finding>,
+    split_brain: Option<Violation>,
 }
 
 /// The first broken promise ends a history, because the ledger is of no use after it.
-type Checked<T = ()> = Result<T, Finding>;
+type Checked<T = ()> = Result<T, Violation>;
 
 /// Runs one history. The scenario gives the most members, and the time in which episodes begin.
 pub(in crate::sim) fn run(

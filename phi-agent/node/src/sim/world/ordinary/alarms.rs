@@ -8,7 +8,7 @@ use phi_core::Timestamp;
 use crate::ident::{Name, NodeId};
 use crate::proto::{Absent, Liveness, Member, Node};
 use crate::services::{ServiceObservation, ServiceReason};
-use crate::sim::history::Finding;
+use crate::sim::history::Violation;
 use crate::sim::place::HostId;
 use crate::sim::process::Process;
 use crate::sim::world::World;
@@ -30,7 +30,7 @@ pub(super) struct Alarms {
     pub(super) excused_services: BTreeMap<(NodeId, Name), Timestamp>,
     /// What has really failed. Alarms about that are right.
     pub(super) victim: Option<Victim>,
-    violations: Vec<Finding>,
+    violations: Vec<Violation>,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,7 +49,7 @@ struct Events {
 
 /// Returns whether a process has found its cluster: it has met a member, and holds a majority.
 pub(super) fn has_joined(node: &Node) -> bool {
-    node.members().any(Member::is_met) && node.majority().is_held()
+    node.members().any(Member::is_established) && node.majority().is_held()
 }
 
 impl Alarms {
@@ -60,11 +60,11 @@ impl Alarms {
     pub(super) fn raise(&mut self, checker: &'static str, text: String, world: &World) {
         let is_new = self.violations.iter().all(|known| known.text != text);
         if is_new && self.violations.len() < VIOLATIONS_MAX {
-            self.violations.push(Finding { at: world.elapsed(), checker, text });
+            self.violations.push(Violation { at: world.elapsed(), checker, text });
         }
     }
 
-    pub(super) fn into_violations(self) -> Vec<Finding> {
+    pub(super) fn into_violations(self) -> Vec<Violation> {
         self.violations
     }
 

@@ -17,7 +17,7 @@ use super::World;
 use super::script::{self, SECOND, Script};
 use crate::engine::{Route, Target};
 use crate::services::Query;
-use crate::sim::history::{Finding, Moment};
+use crate::sim::history::{Moment, Violation};
 use crate::sim::outcome::Outcome;
 use crate::sim::place::HostId;
 use crate::sim::rate_limit::RateLimit;
@@ -44,7 +44,7 @@ struct Site {
     /// The list that the clients on each host use. They keep it while their agent is stale.
     kept: Vec<List>,
     /// Only the first one counts, because a wrong list is wrong at many looks.
-    violation: Option<Finding>,
+    violation: Option<Violation>,
     next_look: Timestamp,
     next_report: Timestamp,
 }
@@ -124,7 +124,7 @@ impl Site {
             let Some(list) = self.list_of(reader) else { continue };
             if let Err(text) = self.checker.check(reader, &list, &self.facts) {
                 let at = self.world.elapsed();
-                self.violation.get_or_insert(Finding { at, checker: CHECKER, text });
+                self.violation.get_or_insert(Violation { at, checker: CHECKER, text });
             }
             if let Some(kept) = self.kept.get_mut(reader).filter(|kept| **kept != list) {
                 self.world.note_fault(|| format!("n{reader} routes to {list:?}"));

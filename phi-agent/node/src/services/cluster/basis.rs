@@ -7,7 +7,7 @@ use crate::wire::service::ServiceReason;
 /// What decided an answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[expect(clippy::exhaustive_enums, reason = "only the program uses it")]
-pub enum Ground {
+pub enum Basis {
     Majority,
     Minority,
     /// A rule holds the answer back.

@@ -76,8 +76,8 @@ fn all_members_know_since_when() {
         [(4, age, 0.1), (6, age, 0.1), (3, 5.0, 0.1), (5, 52.0, 1.5)]
     {
         for observer in [1, 2, 3, 4, 6].into_iter().filter(|it| *it != subject) {
-            let told = ask(observer, subject);
-            assert!((told - expected).abs() < tolerance, "{observer} of {subject}: {told}");
+            let reported = ask(observer, subject);
+            assert!((reported - expected).abs() < tolerance, "{observer} of {subject}: {reported}");
         }
     }
 }

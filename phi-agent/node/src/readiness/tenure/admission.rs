@@ -1,4 +1,4 @@
-//! How a member gets its place back: it catches up with the others before it acts again.
+//! How a member gets its tenure back: it catches up with the others before it acts again.
 
 use std::time::Duration;
 
@@ -11,7 +11,7 @@ use crate::readiness::catch_up::CATCH_UP_MAX;
 const ASK_AGAIN: Duration = Duration::from_millis(250);
 
 #[derive(Debug, Default)]
-pub(super) struct Place {
+pub(super) struct Admission {
     phase: Phase,
     has_been_held: bool,
     /// The time that the members beyond its neighbours get to catch up with this member.
@@ -22,7 +22,7 @@ pub(super) struct Place {
 enum Phase {
     #[default]
     Lost,
-    /// The member may have its place again, but it or the others may have missed values.
+    /// The member may have its tenure again, but it or the others may have missed values.
     CatchingUp {
         since: Timestamp,
         ask_at: Timestamp,
@@ -34,7 +34,7 @@ enum Phase {
     Held,
 }
 
-/// What a place depends on.
+/// What an admission depends on.
 #[derive(Clone, Copy, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Facts {
@@ -44,7 +44,7 @@ pub(super) struct Facts {
     pub(super) has_list: bool,
 }
 
-impl Place {
+impl Admission {
     pub(super) const fn set_head_start(&mut self, time: Duration) {
         self.head_start = time;
     }
@@ -57,7 +57,7 @@ impl Place {
         self.has_been_held
     }
 
-    /// Returns when a question is due, or time alone gives the member its place.
+    /// Returns when a question is due, or time alone gives the member its tenure.
     pub(super) const fn due_at(&self) -> Timestamp {
         match self.phase {
             Phase::CatchingUp { ask_at, .. } => ask_at,

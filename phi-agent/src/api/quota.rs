@@ -1,7 +1,7 @@
 //! Places for clients: how many connections and streams each user may have.
 //!
 //! A user who opens many connections must not lock out others. So each user has a limit. Root and
-//! the agent's own user always have their places, even if many other users are connected.
+//! the agent's own user always have their slots, even if many other users are connected.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -24,9 +24,9 @@ const OTHERS_MAX: usize = 64;
 /// So many of those may be streams. A service that finds no room for its heartbeats would fail.
 pub(super) const SHARED_STREAMS_MAX: usize = 48;
 
-/// The places of all users.
+/// The slots of all users.
 #[derive(Debug)]
-pub(super) struct Places {
+pub(super) struct ConnectionQuota {
     /// The user of the agent.
     own: u32,
     /// Users with connections.
@@ -40,12 +40,12 @@ struct User {
     streams: Streams,
 }
 
-/// The places for the streams of one user.
+/// The slots for the streams of one user.
 #[derive(Clone, Debug)]
 pub(super) struct Streams {
     pub(super) all: Arc<Semaphore>,
     pub(super) recordings: Arc<Semaphore>,
-    /// The places that this user shares with others. Root and the agent's own user need none.
+    /// The slots that this user shares with others. Root and the agent's own user need none.
     pub(super) shared: Option<Arc<Semaphore>>,
 }
 
@@ -56,15 +56,15 @@ impl Streams {
     }
 }
 
-/// The place of one connection. It is free again when this value is dropped.
+/// The slot of one connection. It is free again when this value is dropped.
 #[derive(Debug)]
-pub(super) struct Place {
+pub(super) struct ConnectionSlot {
     /// Places for streams of the same user.
     pub(super) streams: Streams,
     _connection: OwnedSemaphorePermit,
 }
 
-impl Places {
+impl ConnectionQuota {
     pub(super) fn new(own: u32) -> Self {
         Self {
             own,
@@ -73,8 +73,8 @@ impl Places {
         }
     }
 
-    /// Returns a place for a connection of user `uid`, or `None` if all are taken.
-    pub(super) fn take(&mut self, uid: u32) -> Option<Place> {
+    /// Returns a slot for a connection of user `uid`, or `None` if all are taken.
+    pub(super) fn take(&mut self, uid: u32) -> Option<ConnectionSlot> {
         self.users.retain(|_, user| user.connections() > 0);
         let others = self.users.iter().filter(|(uid, _)| !controls(**uid, self.own));
         let others: usize = others.map(|(_, user)| user.connections()).sum();
@@ -84,10 +84,13 @@ impl Places {
         let user = self.users.entry(uid).or_insert_with(User::new);
         let connection = Arc::clone(&user.connections).try_acquire_owned().ok()?;
         let shared = (!controls(uid, self.own)).then(|| Arc::clone(&self.shared_streams));
-        Some(Place { streams: Streams { shared, ..user.streams.clone() }, _connection: connection })
+        Some(ConnectionSlot {
+            streams: Streams { shared, ..user.streams.clone() },
+            _connection: connection,
+        })
     }
 
-    /// Returns whether user `uid`, who got no place, would get one that `holder` gives up.
+    /// Returns whether user `uid`, who got no slot, would get one that `holder` gives up.
     pub(super) fn competes(&self, uid: u32, holder: u32) -> bool {
         let is_at_limit =
             self.users.get(&uid).is_some_and(|it| it.connections() >= CONNECTIONS_MAX);
@@ -117,35 +120,35 @@ mod tests {
 
     const OWN: u32 = 990;
 
-    /// Opens connections of `uid` until it gets no more places.
-    fn fill(places: &mut Places, uid: u32) -> Vec<Place> {
-        std::iter::from_fn(|| places.take(uid)).collect()
+    /// Opens connections of `uid` until it gets no more slots.
+    fn fill(quota: &mut ConnectionQuota, uid: u32) -> Vec<ConnectionSlot> {
+        std::iter::from_fn(|| quota.take(uid)).collect()
     }
 
     /// Goal: a user who opens many connections locks out no other user.
     #[test]
     fn one_user_leaves_places_for_others() {
-        let mut places = Places::new(OWN);
-        let greedy = fill(&mut places, 1_000);
+        let mut quota = ConnectionQuota::new(OWN);
+        let greedy = fill(&mut quota, 1_000);
         assert_eq!(greedy.len(), CONNECTIONS_MAX);
         for uid in [0, OWN, 1_001] {
-            assert!(places.take(uid).is_some(), "{uid}");
+            assert!(quota.take(uid).is_some(), "{uid}");
         }
         drop(greedy);
-        assert!(places.take(1_000).is_some(), "closed connections make room");
+        assert!(quota.take(1_000).is_some(), "closed connections make room");
     }
 
     /// Goal: many users together lock out neither root nor the agent's own user.
     #[test]
     fn root_and_the_own_user_always_have_places() {
-        let mut places = Places::new(OWN);
-        let greedy: Vec<_> = (1_000..1_100).flat_map(|uid| fill(&mut places, uid)).collect();
+        let mut quota = ConnectionQuota::new(OWN);
+        let greedy: Vec<_> = (1_000..1_100).flat_map(|uid| fill(&mut quota, uid)).collect();
         assert_eq!(greedy.len(), OTHERS_MAX);
-        assert!(places.take(1_200).is_none());
+        assert!(quota.take(1_200).is_none());
         for uid in [0, OWN] {
-            assert_eq!(fill(&mut places, uid).len(), CONNECTIONS_MAX, "{uid}");
+            assert_eq!(fill(&mut quota, uid).len(), CONNECTIONS_MAX, "{uid}");
         }
-        let holders = |uid| [0, OWN, 1_000, 1_001].map(|holder| places.competes(uid, holder));
+        let holders = |uid| [0, OWN, 1_000, 1_001].map(|holder| quota.competes(uid, holder));
         assert_eq!(holders(1_000), [false, false, true, false], "it is at its own limit");
         assert_eq!(holders(1_200), [false, false, true, true]);
     }

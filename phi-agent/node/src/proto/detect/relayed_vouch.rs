@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  observer ── relay ──▶ helper ── relay ──▶ helper ── probe ──▶ subject
-//!           ◀─ hearsay ─        ◀─ vouch ──         ◀─ ack ───
+//!           ◀─ relayed ─        ◀─ vouch ──         ◀─ ack ───
 //! ```
 //!
 //! The last helper may have no link to the observer. Hearsay ends a suspicion as a vouch does, but
@@ -16,16 +16,16 @@ use crate::proto::membership::{Membership, verify};
 use crate::proto::send::{Transport, messages};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
-use crate::wire::extension::Hearsay;
+use crate::wire::extension::RelayedVouch;
 
-pub(crate) fn on_hearsay(
+pub(crate) fn on_relayed_vouch(
     from: Sender,
-    news: Hearsay,
+    news: RelayedVouch,
     relays: &mut Relays,
     members: &mut Membership,
     net: &mut Transport,
 ) -> Result<(), DropReason> {
-    let Hearsay { subject, age, heard, .. } = news;
+    let RelayedVouch { subject, age, heard, .. } = news;
     if !members.is_present(from.id) {
         return Err(DropReason::Gone);
     }
@@ -44,7 +44,7 @@ pub(crate) fn on_hearsay(
 /// Tells the members that have asked this node about the subject of a vouch.
 pub(crate) fn pass_back(
     from: Sender,
-    news: Hearsay,
+    news: RelayedVouch,
     relays: &mut Relays,
     table: &Table,
     net: &mut Transport,
@@ -54,7 +54,7 @@ pub(crate) fn pass_back(
         return;
     }
     let Some(rumor) = news.passed_back(net.cx.since(from.arrived)) else { return };
-    let askers = relays.take_untold(news.subject, net.cx.now);
+    let askers = relays.take_unanswered(news.subject, net.cx.now);
     for asker in askers.into_iter().filter(|asker| *asker != from.id) {
         keep_as_bridge(from.id, table, net);
         net.detours.on_helped(asker, net.cx.me.interval(), net.cx.now);
@@ -79,9 +79,9 @@ mod tests {
     use crate::proto::fixture::{FIRST, NOW, drain, from, id, layers};
     use crate::wire::Span;
 
-    fn about(process: Incarnation) -> Hearsay {
+    fn about(process: Incarnation) -> RelayedVouch {
         let age = Span::of(Duration::from_millis(1));
-        Hearsay::new(id(3), process, age, age)
+        RelayedVouch::new(id(3), process, age, age)
     }
 
     #[test]
@@ -92,9 +92,10 @@ mod tests {
             relays.add(id(3), id(asker), NOW + Duration::from_secs(1), NOW).unwrap();
         }
         drain(&mut net);
-        for (helper, told) in [(2, 1), (4, 0)] {
-            on_hearsay(from(helper), about(FIRST), &mut relays, &mut members, &mut net).unwrap();
-            assert_eq!(drain(&mut net).0.len(), told);
+        for (helper, reported) in [(2, 1), (4, 0)] {
+            on_relayed_vouch(from(helper), about(FIRST), &mut relays, &mut members, &mut net)
+                .unwrap();
+            assert_eq!(drain(&mut net).0.len(), reported);
         }
         assert_eq!(relays.take(id(3)), [id(1), id(2)]);
     }
@@ -103,13 +104,16 @@ mod tests {
     fn hearsay_about_another_process_is_dropped() {
         let (mut members, mut net) = layers(4);
         let news = about(Incarnation::of_start(FIRST.start + 1));
-        let result = on_hearsay(from(1), news, &mut Relays::default(), &mut members, &mut net);
+        let result =
+            on_relayed_vouch(from(1), news, &mut Relays::default(), &mut members, &mut net);
         assert_eq!(result, Err(DropReason::Stale));
     }
 
     #[test]
     fn hearsay_ages_on_its_way_and_does_not_circle_forever() {
-        let next = |news: &Hearsay| Hearsay::in_rumor(&news.passed_back(Duration::from_secs(1))?);
+        let next = |news: &RelayedVouch| {
+            RelayedVouch::in_rumor(&news.passed_back(Duration::from_secs(1))?)
+        };
         let last = std::iter::successors(Some(about(FIRST)), next).take(99).last().unwrap();
         assert_eq!(last.age.get(), Duration::from_millis(15_001));
         assert!(last.is_about(FIRST));

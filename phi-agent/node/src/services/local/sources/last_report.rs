@@ -9,7 +9,7 @@ use crate::wire::service::ServiceReason::{
 use crate::wire::service::{Service, ServiceState, plain_text};
 
 #[derive(Clone, Debug)]
-pub(in crate::services::local) struct Said {
+pub(in crate::services::local) struct LastReport {
     /// `Silent` means that the reporter works, but its program hangs.
     pub(super) word: ServiceReason,
     /// The exit status or the signal, or 0.
@@ -19,7 +19,7 @@ pub(in crate::services::local) struct Said {
     pub(super) is_evidence: bool,
 }
 
-impl Said {
+impl LastReport {
     pub(super) fn new(word: ServiceReason, message: &str, is_evidence: bool) -> Self {
         Self { word, code: 0, message: plain_text(message), is_evidence }
     }
