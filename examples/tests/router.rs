@@ -83,24 +83,37 @@ fn the_router_leaves_on_sigterm() {
     wait_for_answers(&http, &["done by a"]);
 }
 
-/// Method: replace three processes ten times, as fast as they start. If they did not leave, the
-/// first deploy would end the majority, and the cache would answer 503.
+/// Returns whether an instance of the cache stores `key`, or names its owner.
+#[cfg(unix)]
+fn takes(http: &str, key: usize) -> bool {
+    let mut stream = TcpStream::connect(http).expect("it listens");
+    write!(stream, "PUT /key{key} HTTP/1.0\r\n\r\n").expect("it reads");
+    let status = BufReader::new(stream).lines().next().expect("a line").expect("text");
+    status.contains(" 204 ") || status.contains(" 307 ")
+}
+
+/// Method: replace three processes ten times, as soon as the new ones have their tenure. If the old
+/// ones did not leave, the first deploy would end the majority, and the cache would answer 503.
 #[cfg(unix)]
 #[test]
 fn the_cache_serves_through_ten_deploys_by_sigterm() {
     const CACHE: &str = env!("CARGO_BIN_EXE_sharded_cache");
     let mut all = std::collections::VecDeque::from([start(CACHE, &["pod0"])]);
-    for number in 1..33 {
-        let (.., seed) = all.back().expect("one runs");
-        all.push_back(start(CACHE, &[&format!("pod{number}"), seed]));
-        if all.len() > 3 {
-            all.pop_front().expect("four run").0.terminate();
+    for deploy in 0..=10 {
+        for number in (3 * deploy).max(1)..3 * deploy + 3 {
+            let (.., seed) = all.back().expect("one runs");
+            all.push_back(start(CACHE, &[&format!("pod{number}"), seed]));
         }
-        for (_, http, _) in &all {
-            let mut stream = TcpStream::connect(http).expect("it listens");
-            write!(stream, "PUT /key{number} HTTP/1.0\r\n\r\n").expect("it reads");
-            let status = BufReader::new(stream).lines().next().expect("a line").expect("text");
-            assert!(status.contains(" 204 ") || status.contains(" 307 "), "pod{number}: {status}");
+        for (_, http, _) in all.iter().rev().take(3) {
+            let becomes_ready = (0..600).any(|_| {
+                std::thread::sleep(Duration::from_millis(50));
+                takes(http, deploy)
+            });
+            assert!(becomes_ready, "deploy {deploy}");
+        }
+        while all.len() > 3 {
+            all.pop_front().expect("four run").0.terminate();
+            assert!(all.iter().all(|(_, http, _)| takes(http, all.len())), "deploy {deploy}");
         }
     }
 }
