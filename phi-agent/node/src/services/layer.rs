@@ -139,8 +139,7 @@ impl Layer {
     /// Lets the witnesses check the hosts that `who` names. Without services, they do that only on
     /// demand.
     pub(crate) fn ask_for_checks(who: &Who, node: &mut Node, now: Timestamp) {
-        let absent =
-            node.members().filter(|it| it.state.liveness.is_absent() && who.covers(&it.name, None));
+        let absent = who.hosts(node).into_iter().filter(|host| host.state.liveness.is_absent());
         for id in absent.map(|member| member.id).collect::<Vec<_>>() {
             node.ask_for_check(id, now);
         }

@@ -159,6 +159,11 @@ impl Listing {
         self.0.values().filter_map(move |host| find(host, name))
     }
 
+    /// Returns the instance of the service `name` on the member `id`.
+    pub(super) fn on(&self, id: NodeId, name: &Name) -> Option<&ServiceObservation> {
+        find(self.0.get(&id)?, name)
+    }
+
     /// Returns the instances of all services that `selector` matches.
     pub(crate) fn selected(&self, selector: &Selector) -> Vec<&ServiceObservation> {
         match selector {

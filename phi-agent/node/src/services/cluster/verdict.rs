@@ -122,9 +122,35 @@ impl Who {
             && self.service.as_ref().is_none_or(|own| Some(own) == service)
     }
 
+    /// Returns the other members that this means as hosts, by id.
+    pub(in crate::services) fn hosts<'a>(&self, node: &'a Node) -> Vec<&'a Member> {
+        match (&self.host, &self.service) {
+            (_, Some(_)) => Vec::new(),
+            (None, None) => node.members().collect(),
+            (Some(host), None) => {
+                let mut named: Vec<_> = node.members_named(host).collect();
+                named.sort_unstable_by_key(|member| member.id);
+                named
+            }
+        }
+    }
+
+    /// Returns the instances that this means, by the id of their host.
+    fn instances<'a>(&self, node: &Node, board: &'a Board) -> Vec<&'a ServiceObservation> {
+        let Some(name) = &self.service else { return Vec::new() };
+        let Some(host) = &self.host else { return board.listing().named(name).collect() };
+        let own = &node.config().identity;
+        let others = node.members_named(host).map(|member| member.id);
+        let ids = others.chain((own.name == *host).then_some(own.id));
+        let mut found: Vec<_> = ids.filter_map(|id| board.listing().on(id, name)).collect();
+        found.sort_unstable_by_key(|instance| instance.id);
+        found
+    }
+
     fn look_up(&self, question: Question, node: &Node, board: &Board) -> Option<Verdict> {
         let Some(name) = &self.service else { return self.look_up_host(question, node, board) };
-        let all = || board.listing().named(name).filter(|it| self.covers(&it.member, Some(name)));
+        let instances = self.instances(node, board);
+        let all = || instances.iter().copied();
         // An instance that is past counts only if there is no other.
         let present = all().filter(|instance| !is_past(instance, node));
         let found =
@@ -171,10 +197,8 @@ impl Who {
         if question == Question::State || found.is_failed || !lacks_evidence {
             return found;
         }
-        let instances = self.service.iter().flat_map(|name| board.listing().named(name));
-        let meant =
-            instances.filter(|instance| self.covers(&instance.member, Some(&instance.name)));
-        let mut hosts = meant.filter_map(|instance| node.member(instance.id));
+        let instances = self.instances(node, board);
+        let mut hosts = instances.iter().filter_map(|instance| node.member(instance.id));
         let delay = hosts.find_map(|host| delay_of_record(host, node, now));
         Verdict { basis: delay.map_or(found.basis, Basis::Delayed), ..found }
     }
@@ -182,21 +206,20 @@ impl Who {
     fn look_up_host(&self, question: Question, node: &Node, board: &Board) -> Option<Verdict> {
         let own = Verdict::new(Up, Basis::Member(Liveness::Up), node.started());
         let own = self.covers(&node.config().identity.name, None).then_some(own);
-        let others = node.members().filter(|member| self.covers(&member.name, None));
+        let others = self.hosts(node).into_iter();
         combine(others.map(|member| of_host(member, question, board)).chain(own))
     }
 
     /// Returns the lost hosts among all that this means. "Down" rests on each of them, and not only
     /// on the instance that has decided it: any of them may still serve beyond a cut.
     fn losses(&self, question: Question, node: &Node, board: &Board) -> Vec<Loss> {
-        let Some(name) = &self.service else {
+        if self.service.is_none() {
             let loss = |member: &Member| {
                 let found = of_host(member, question, board);
                 found.is_lost_host().then_some(Loss { subject: member.id, since: found.since })
             };
-            let members = node.members().filter(|member| self.covers(&member.name, None));
-            return members.filter_map(loss).collect();
-        };
+            return self.hosts(node).into_iter().filter_map(loss).collect();
+        }
         let loss = |instance: &ServiceObservation| {
             let mut since = instance.since;
             // The results of the witnesses can be newer than the state, and need a proof too.
@@ -205,9 +228,7 @@ impl Who {
             }
             of_instance(instance).is_lost_host().then_some(Loss { subject: instance.id, since })
         };
-        let instances = board.listing().named(name);
-        let meant = instances.filter(|instance| self.covers(&instance.member, Some(name)));
-        meant.filter_map(loss).collect()
+        self.instances(node, board).into_iter().filter_map(loss).collect()
     }
 }
 
