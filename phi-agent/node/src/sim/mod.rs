@@ -221,6 +221,7 @@ mod network;
 mod outcome;
 mod place;
 mod process;
+mod progress;
 mod rate_limit;
 mod replica;
 mod rng;
@@ -241,6 +242,7 @@ pub use network::recorded::LinkSample;
 pub use outcome::{Death, Outcome};
 pub use place::HOSTS_MAX;
 pub use process::safeguard_names;
+pub use progress::Progress;
 pub use scenario::{
     Bounds, NAMED, Named, ParseScenarioError, Scenario, SizeError, UnknownSafeguard,
     UnknownScenario, random_faults,

@@ -1,6 +1,7 @@
 //! `phi simulate`: runs many members in a simulated world, while checkers watch them.
 
 mod findings;
+mod progress;
 mod report;
 mod sweep;
 mod table;
@@ -147,8 +148,10 @@ fn try_run(args: &SimulateArgs, out: &mut impl Write) -> std::io::Result<Exit> {
     }
     if args.story {
         let scenario = scenario.narrated(&args.member);
+        let bar = progress::of_scenario(&scenario, 1);
         let (outcome, story) =
             phi_node::internal::sim::run_with_story(&scenario, args.seed.unwrap_or(0));
+        bar.finish_and_clear();
         let story = report::story(&story);
         out.write_all(story.as_bytes())?;
         // Some scenarios add members as they go, so only the run shows which ones exist.

@@ -9,9 +9,11 @@ use std::sync::mpsc::{self, Receiver};
 use std::thread;
 use std::time::Duration;
 
-use indicatif::{ProgressBar, ProgressStyle};
+use indicatif::ProgressBar;
 use phi_node::internal::driver::clock;
 use phi_node::internal::sim::{Outcome, ParseScenarioError, Scenario, check_determinism};
+
+use super::progress;
 
 /// Each seed that is a multiple of this runs twice, and both runs must be equal.
 const TWICE_EVERY: u64 = 50;
@@ -33,7 +35,9 @@ pub(super) fn run(
 ) -> io::Result<Swept> {
     let started = clock::now();
     let mut outcomes = Vec::new();
+    let bar = progress::of_scenario(scenario, seeds.end - seeds.start);
     in_order(
+        &bar,
         seeds,
         jobs,
         |seed| checked(scenario, seed),
@@ -53,7 +57,8 @@ pub(super) fn collect<T: Send>(
     work: impl Fn(u64) -> Result<T, ParseScenarioError> + Sync,
 ) -> io::Result<Vec<T>> {
     let mut all = Vec::new();
-    in_order(seeds, jobs, work, |it| {
+    let bar = progress::of_runs(seeds.end - seeds.start);
+    in_order(&bar, seeds, jobs, work, |it| {
         all.push(it.map_err(|error| io::Error::other(error.message))?);
         Ok(())
     })?;
@@ -62,12 +67,12 @@ pub(super) fn collect<T: Send>(
 
 /// Does `work` for all `numbers` in `jobs` threads. `take` gets the results in order.
 pub(super) fn in_order<T: Send>(
+    bar: &ProgressBar,
     numbers: Range<u64>,
     jobs: NonZeroUsize,
     work: impl Fn(u64) -> T + Sync,
     mut take: impl FnMut(T) -> io::Result<()>,
 ) -> io::Result<()> {
-    let bar = bar(numbers.end - numbers.start);
     let (next, given_up) = (AtomicU64::new(numbers.start), AtomicBool::new(false));
     thread::scope(|scope| {
         // The bound keeps the workers from running far ahead.
@@ -118,17 +123,4 @@ fn checked(scenario: &Scenario, seed: u64) -> Outcome {
         check_determinism(&mut outcome, &phi_node::internal::sim::run(scenario, seed));
     }
     outcome
-}
-
-/// Shows the progress of several runs on standard error, if that is a terminal.
-fn bar(count: u64) -> ProgressBar {
-    if count < 2 {
-        return ProgressBar::hidden();
-    }
-    let style = ProgressStyle::with_template("{bar:40} {pos}/{len} runs, {eta} left");
-    let bar = ProgressBar::new(count);
-    match style {
-        Ok(style) => bar.with_style(style),
-        Err(_) => bar,
-    }
 }

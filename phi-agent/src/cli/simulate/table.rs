@@ -31,7 +31,8 @@ pub(super) fn run(
         let run = usize::try_from(run).ok().and_then(|run| runs.get(run));
         run.map_or_default(|(row, seed)| row.measure(*seed))
     };
-    sweep::in_order(0..runs.len() as u64, jobs, measure, |values| {
+    let bar = super::progress::of_runs(runs.len() as u64);
+    sweep::in_order(&bar, 0..runs.len() as u64, jobs, measure, |values| {
         // Results arrive in the order of the runs, so a row is complete when all its seeds are.
         measured.push(values);
         let Some((row, seeds)) = left.as_slice().first() else { return Ok(()) };

@@ -24,6 +24,7 @@ use super::network::delay::Delay;
 use super::network::recorded::{LinkSample, RecordedLink};
 use super::place::HOSTS_MAX;
 use super::process::{self, Safeguards};
+use super::progress::Progress;
 use super::rng::SimRng;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::{Config, FORGET_AFTER, Profile};
@@ -71,6 +72,8 @@ pub struct Scenario {
     pub measure_from: Duration,
     /// The protocol rules that are on.
     pub(super) safeguards: Safeguards,
+    /// How far its runs have come.
+    pub progress: Progress,
     /// The numbers of the keys that all hosts have at first. 0 is plaintext.
     pub(super) keys: BTreeSet<u8>,
     pub(super) forget_after: Duration,
@@ -210,6 +213,7 @@ impl Scenario {
             bounds: Bounds::default(),
             measure_from: Duration::ZERO,
             safeguards: Safeguards::default(),
+            progress: Progress::default(),
             keys: BTreeSet::from([0]),
             forget_after: FORGET_AFTER,
             delay: Delay::default(),
