@@ -31,7 +31,7 @@ mod tests {
     fn each_run_adds_its_time() {
         let scenario = Scenario::mixed(2, Duration::from_mins(1));
         for runs in 1..=2 {
-            let _ = run(&scenario, 0);
+            drop(run(&scenario, 0));
             assert_eq!(scenario.progress.simulated().as_secs(), 60 * runs);
         }
     }

@@ -70,7 +70,7 @@ impl World {
         let [often, seldom] = TICK;
         let wait = if self.hosts.len() <= PAIRS_OFTEN_MAX { often } else { seldom };
         self.event_queue.schedule(self.now + wait, Event::Tick);
-        self.scenario.progress.add(wait);
+        self.scenario.progress.add(wait.min(self.elapsed()));
     }
 
     /// Shows all tables to the checkers.
