@@ -78,17 +78,21 @@ pub(super) fn admit(
 /// Reads the table of each neighbour that answers, but has long sent no heartbeat. It has other
 /// neighbours, which this node does not know. If all of them are behind it, no other host gets its
 /// news, or sees that its table differs.
-pub(super) fn on_beat(table: &Table, net: &mut Transport) {
+pub(super) fn on_beat(members: &mut Membership, net: &mut Transport) {
     if !net.cx.me.beat().is_multiple_of(PULL_BEATS) {
         return;
     }
-    for neighbour in table.neighbours() {
-        let Some(watch) = neighbour.active_watch() else { continue };
+    let is_one_sided = |neighbour: &&Member| {
+        let Some(watch) = neighbour.active_watch() else { return false };
         let last = watch.last_heartbeat().unwrap_or(Timestamp::ORIGIN).max(watch.signs.since());
-        let is_one_sided = net.cx.since(last) > neighbour.interval.get() * HEARTBEATS_MISSED;
-        if is_one_sided && neighbour.is_established() && !watch.is_unanswered() {
-            sync::pull(neighbour.id, net);
-        }
+        let has_stopped = net.cx.since(last) > neighbour.interval.get() * HEARTBEATS_MISSED;
+        has_stopped && neighbour.is_established() && !watch.is_unanswered()
+    };
+    let found = members.neighbours().filter(is_one_sided).map(|neighbour| neighbour.id).collect();
+    let before = std::mem::replace(&mut members.one_sided, found);
+    // After any lapse, an answer can come a moment before the next heartbeat.
+    for id in members.one_sided.intersection(&before) {
+        sync::pull(*id, net);
     }
 }
 

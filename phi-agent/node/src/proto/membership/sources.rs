@@ -16,7 +16,7 @@ use crate::proto::timing;
 use crate::wire::{Presence, Span, WireState};
 
 /// The most processes at a time.
-const TOLD_MAX: usize = MembersMax::MAX;
+const REPORTED_MAX: usize = MembersMax::MAX;
 
 /// How long a report waits for its second source. The largest table takes five minutes to send.
 const KEPT_FOR: Duration = Duration::from_mins(10);
@@ -89,7 +89,7 @@ impl Sources {
             Some(_) | None => (Support::First, now),
         };
         // What is true will be told again.
-        if self.by_subject.len() >= TOLD_MAX {
+        if self.by_subject.len() >= REPORTED_MAX {
             self.by_subject.clear();
         }
         self.by_subject.insert(id, Word { presence, source, since, repeated: now });

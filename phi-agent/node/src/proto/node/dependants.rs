@@ -10,6 +10,9 @@ use crate::proto::state::Liveness;
 use crate::proto::table::Member;
 use crate::wire::List;
 
+/// The fewest beats between two looks. Each change sends a record to all members, and many members
+/// can change at once.
+const LOOK_BEATS: u64 = 5;
 /// The members that one beat looks at, on average. So a large table is looked at less often.
 const LOOKED_AT_PER_BEAT: u64 = 100;
 
@@ -37,7 +40,7 @@ impl Node {
 
     /// Names the members that rest on one source in the record of this node.
     pub(super) fn publish_single_sources(&mut self) {
-        let beats = 1 + self.members.len() as u64 / LOOKED_AT_PER_BEAT;
+        let beats = LOOK_BEATS + self.members.len() as u64 / LOOKED_AT_PER_BEAT;
         if !self.net.cx.me.beat().is_multiple_of(beats) {
             return;
         }
