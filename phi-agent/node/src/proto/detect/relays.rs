@@ -57,8 +57,8 @@ impl Relays {
         Ok(is_first)
     }
 
-    /// Returns the members that wait for `subject`, and have got no relayed vouch yet. Their requests
-    /// stay open, because a vouch of this node would also count for their majority.
+    /// Returns the members that wait for `subject`, and have got no relayed vouch yet. Their
+    /// requests stay open, because a vouch of this node would also count for their majority.
     pub(crate) fn take_unanswered(&mut self, subject: NodeId, now: Timestamp) -> Vec<NodeId> {
         let mut untold = Vec::new();
         for request in self.by_subject.get_mut(&subject).into_iter().flatten() {
