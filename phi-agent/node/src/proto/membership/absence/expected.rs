@@ -11,7 +11,7 @@ use crate::proto::absent::{self, Absent};
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::leave_token::is_own_word;
-use crate::proto::state::is_far_ahead;
+use crate::proto::state::{State, is_far_ahead};
 use crate::wire::{Presence, Span, WireState};
 
 /// How much later than this one another host may start after a power cut.
@@ -71,7 +71,15 @@ impl Expected {
         self.remembers(reported) && !self.remembers_later_start(reported) && !is_far
     }
 
-    pub(crate) fn remembers_later_start(&self, reported: &Presence) -> bool {
+    /// Returns whether what this node remembers takes precedence over what is `reported`.
+    pub(crate) fn remembers_newer(&self, reported: &Presence, now: Timestamp) -> bool {
+        let state_of =
+            |entry: &Presence| State::from_wire(entry.wire_state, entry.incarnation, now);
+        let remembered = self.remembered.get(&reported.id);
+        remembered.is_some_and(|member| state_of(reported).yields_to(state_of(member)))
+    }
+
+    fn remembers_later_start(&self, reported: &Presence) -> bool {
         let remembered = self.remembered.get(&reported.id);
         remembered.is_some_and(|member| member.incarnation.start > reported.incarnation.start)
     }

@@ -182,7 +182,8 @@ fn job_without_agent(host: &HostTruth, silence: Expected, now: Timestamp) -> Exp
 fn may_be_failed(view: View, host: &HostTruth, now: Timestamp) -> bool {
     let was_broken = host.broken_until.is_some_and(|until| now < until + LAG);
     // The host may have been replaced long ago, or a disk may have missed that it has returned.
-    let is_old_news = view.has_expired || host.knowledge != Knowledge::Live;
+    let is_from_disk = matches!(host.knowledge, Knowledge::SavedAsDown | Knowledge::Missing { .. });
+    let is_old_news = view.has_expired || is_from_disk;
     (host.server.state == Server::Dead || was_broken) && !is_old_news
 }
 

@@ -132,7 +132,9 @@ impl Site {
             2 | 3 => self.cut_power(old_disks),
             4 => {
                 self.note("rolling-restart", &[]);
+                let began = self.world.now;
                 self.restart_in_turn(&self.ledger.running());
+                self.ledger.on_rolling_restart(began, self.world.now);
             }
             5 => self.reuse_address(),
             _ => self.wait_for_expiry(),

@@ -7,6 +7,9 @@ use phi_core::Timestamp;
 use super::{AWAY_ON_STOP, LAG, SLOWEST_BOOT, START_LAG};
 use crate::ident::NodeId;
 
+/// Undisturbed observers reach a verdict within this time.
+const VERDICT: Duration = Duration::from_secs(5);
+
 #[derive(Debug)]
 pub(super) struct Ledger {
     pub(super) hosts: Vec<HostTruth>,
@@ -61,6 +64,9 @@ pub(super) enum Knowledge {
     SavedAsDown,
     /// It was not yet down when all others ended, `at` that time.
     Missing { at: Timestamp },
+    /// The others restarted in turn just as it died, and had done so `at` that time. Only chance
+    /// decides whether enough of them ran for long enough to reach a verdict.
+    LiveOrMissing { at: Timestamp },
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -135,9 +141,20 @@ impl Ledger {
     /// Records that an agent starts or ends. Only witnesses that have run for a while can find a
     /// host unreachable, but what they have found must outlast them.
     pub(super) fn on_witness_change(&mut self, now: Timestamp) {
+        self.count_witnesses(now);
         for host in &mut self.hosts {
             if now < host.verdict_at().max(host.witnesses_since) + LAG {
                 host.witnesses_since = now;
+            }
+        }
+    }
+
+    /// Records that all agents have restarted in turn, from the time `began` until `now`.
+    pub(super) fn on_rolling_restart(&mut self, began: Timestamp, now: Timestamp) {
+        for host in &mut self.hosts {
+            let is_lost = host.standing.state == Standing::Lost;
+            if is_lost && host.knowledge == Knowledge::Live && began < host.down_at() + VERDICT {
+                host.knowledge = Knowledge::LiveOrMissing { at: now };
             }
         }
     }
@@ -167,7 +184,9 @@ impl HostTruth {
     pub(super) fn verdict_at(&self) -> Timestamp {
         match self.knowledge {
             Knowledge::Live | Knowledge::SavedAsDown => self.down_at(),
-            Knowledge::Missing { at } => at + SLOWEST_BOOT + START_LAG,
+            Knowledge::Missing { at } | Knowledge::LiveOrMissing { at } => {
+                at + SLOWEST_BOOT + START_LAG
+            }
         }
     }
 
