@@ -290,37 +290,37 @@ fn long_a_removed_service_and_a_retired_host_do_not_come_back_from_an_old_disk()
     }
 }
 
-/// Method: host 1 has a disk from before host 0 restarted and died. Each host starts first once.
+/// Cuts the power, and boots the hosts in this `order`. Host 0 stays off, and host 1 has a disk
+/// from before that one restarted or died.
+fn boot_with_old_disk(site: &mut Site, has_restarted: bool, was_down: bool, order: [usize; 2]) {
+    let old = site.world.hosts[1].disk.clone();
+    if has_restarted {
+        site.restart_in_turn(&[0]);
+        site.settle();
+    }
+    if was_down {
+        site.power_off(0);
+        site.settle();
+    }
+    site.cut_power_and_boot(&[]);
+    site.world.hosts[1].disk = old;
+    for host in order {
+        site.boot(host);
+        site.pass(SECOND / 2);
+    }
+    site.settle();
+}
+
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_one_old_disk_ends_no_alarm_on_any_host() {
-    for (was_down, order) in
-        [false, true].into_iter().flat_map(|down| [(down, [1, 2]), (down, [2, 1])])
-    {
-        for has_restarted in [false, true] {
+    let alarms = |view: View| (view.host, view.server.unwrap().is_alarm);
+    for (has_restarted, was_down) in [(false, false), (false, true), (true, false), (true, true)] {
+        for order in [[1, 2], [2, 1]] {
             on_site(3, |site| {
-                let old = site.world.hosts[1].disk.clone();
-                if has_restarted {
-                    site.restart_in_turn(&[0]);
-                    site.settle();
-                }
-                if was_down {
-                    site.power_off(0);
-                    site.settle();
-                }
-                site.cut_power_and_boot(&[]);
-                site.world.hosts[1].disk = old;
-                for host in order {
-                    site.boot(host);
-                    site.pass(SECOND / 2);
-                }
-                site.settle();
-                for view in [site.view(1, 0), site.view(2, 0)] {
-                    assert_eq!(
-                        (view.host, view.server.unwrap().is_alarm),
-                        (Shown::Alarm, was_down)
-                    );
-                }
+                boot_with_old_disk(site, has_restarted, was_down, order);
+                let seen = [site.view(1, 0), site.view(2, 0)].map(alarms);
+                assert_eq!(seen, [(Shown::Alarm, was_down); 2]);
             });
         }
     }
