@@ -21,7 +21,7 @@ use phi_core::Timestamp;
 use super::commit::Membership;
 use crate::ident::NodeId;
 use crate::proto::io::Change;
-use crate::proto::send::{Transport, storm, sync};
+use crate::proto::send::{Transport, hello, storm, sync};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Table};
@@ -73,6 +73,28 @@ pub(super) fn admit(
         members.dismiss(oldest, Change::Forgotten, &mut net.cx);
     }
     Ok(())
+}
+
+/// Doubts the address of `id`, which `source` says is back, if this node has never had a reason to
+/// trust it. A new node takes any word about absent members, and a return brings no address.
+pub(super) fn on_return(id: NodeId, source: NodeId, members: &mut Membership, net: &mut Transport) {
+    let Some(member) = members.get(id).filter(|member| !member.is_established()) else { return };
+    // A node that reaches all members that it has heard of need not greet each one that returns.
+    let is_doubted = member.rests_on_one_source()
+        || !member.claims.is_confirmed && members.iter().any(Member::rests_on_one_source);
+    if !is_doubted || shares_network(source, members) {
+        return;
+    }
+    let addr = member.addr;
+    if let Some(mut member) = members.get_mut(id) {
+        *member.is_addr_unconfirmed_mut() = true;
+    }
+    hello::visit(addr, net); // its answer ends the doubt
+}
+
+/// Returns whether `source` is on loopback, so that both reach the same addresses.
+pub(super) fn shares_network(source: NodeId, table: &Table) -> bool {
+    table.get(source).is_some_and(|source| source.path.source.ip().is_loopback())
 }
 
 /// Reads the table of each neighbour that answers, but has long sent no heartbeat. It has other

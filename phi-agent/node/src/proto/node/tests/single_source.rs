@@ -240,6 +240,33 @@ fn the_word_of_the_only_other_host_is_no_reason_to_route_even_after_a_restart() 
     assert_eq!(site.unrouted(2), [""; 0]);
 }
 
+/// Method: host 3 is cut off while two members start behind host 1, and a new host 4 joins. The
+/// two then restart without their host, and so know host 3 only from their disks.
+#[test]
+fn a_host_that_was_down_at_their_start_is_routed_to_only_by_those_that_reach_it() {
+    let mut site = Site::of_hosts(3);
+    site.net.partition(&[3], &[1, 2, 4], true);
+    site.net.partition(&[4], &[FIRST_APP, FIRST_APP + 1], true);
+    site.net.run(20 * SECOND);
+    site.net.start(4, config(4, 1), &[addr(1)]);
+    site.deploy(FIRST_APP, &[1, 1]);
+    let apps = [FIRST_APP, FIRST_APP + 1];
+    site.net.partition(&apps, &[1], true);
+    let disks = apps.map(|app| site.net.saved(app));
+    for (app, disk) in apps.into_iter().zip(&disks) {
+        site.net.start(app, config(app, 2), &[addr(1)]);
+        site.net.remind(app, disk);
+    }
+    site.net.run(30 * SECOND);
+    site.net.partition(&apps, &[1], false);
+    site.net.run(30 * SECOND);
+    site.net.partition(&[3], &[1, 2, 4], false);
+    site.net.run(30 * SECOND);
+    assert!(site.net.node(FIRST_APP).member(id(3)).unwrap().is_present());
+    assert!(site.unrouted(FIRST_APP).contains(&"n3"));
+    assert!(!site.unrouted(4).contains(&"n3"));
+}
+
 #[test]
 fn a_single_program_on_loopback_routes_to_the_hosts_that_its_own_one_reaches() {
     let mut site = Site::of_hosts(3);
