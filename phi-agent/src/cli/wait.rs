@@ -19,6 +19,8 @@ use crate::views::services::VerdictView;
 const POLL: Duration = Duration::from_millis(100);
 /// Between two searches for a host that may have been renamed.
 const LOOK_UP: Duration = Duration::from_secs(1);
+/// How long to repeat a question that the agent has not taken.
+const REPEAT_FOR: Duration = Duration::from_millis(500);
 /// The time for an answer when `--timeout` has ended, or is shorter.
 const LAST_ANSWER: Duration = Duration::from_millis(750);
 /// The same for a question about a failure, which the agent [holds](Question::held_for) longer.
@@ -137,10 +139,28 @@ async fn ask(
         Question::Failure => LAST_ANSWER_ON_FAILURE,
     };
     let left = (end - clock::now()).max(least);
-    let answer = tokio::time::timeout(left, client.verdict(who, question)).await;
+    let answer = tokio::time::timeout(left, ask_until_heard(client, who, question)).await;
     answer
         .map_err(|_late| Exit::NoResponse("the agent did not answer in time".to_owned()))?
         .map_err(unanswered)
+}
+
+/// Repeats a question whose connection the agent has closed. It does that while a user has too
+/// many, as when a dozen handlers ask at once.
+async fn ask_until_heard(
+    client: &ApiClient,
+    who: Option<&Who>,
+    question: Question,
+) -> Result<VerdictView, AskError> {
+    let last_try = clock::now() + REPEAT_FOR;
+    loop {
+        match client.verdict(who, question).await {
+            Err(AskError::Closed { .. }) if clock::now() < last_try => {
+                clock::sleep_until(clock::now() + POLL).await;
+            }
+            result => return result,
+        }
+    }
 }
 
 fn give_up(answer: &VerdictView, wanted: Wanted, who: Option<&Who>) -> Exit {

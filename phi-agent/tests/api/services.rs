@@ -240,6 +240,31 @@ async fn a_wait_asks_again_while_the_answer_is_pending() {
     }
 }
 
+/// Method: a mock agent closes connections unread, as the real one does for a user with too many.
+#[tokio::test]
+async fn a_wait_repeats_a_question_that_the_agent_has_not_taken_but_not_for_long() {
+    let up = serde_json::json!({
+        "state": "up", "why": "", "as_of_ns": "2", "since_ns": "1", "never_seen": false,
+        "failed": null, "paused": false,
+    });
+    for (closed, is_met) in [(1, true), (usize::MAX, false)] {
+        let dir = tempfile::tempdir().expect("a directory");
+        let socket = dir.path().join("mock");
+        let listener = tokio::net::UnixListener::bind(&socket).expect("a free path");
+        let answer = axum::routing::get(up.to_string());
+        let mock = axum::Router::new().route("/v1/verdict", answer);
+        let agent = tokio::spawn(async move {
+            for _ in 0..closed {
+                drop(listener.accept().await);
+            }
+            axum::serve(listener, mock).await
+        });
+        let exit = code(&mut phi(&socket, "wait db/pg up --timeout 10s")).await;
+        assert_eq!(exit == 0, is_met, "{exit}");
+        agent.abort();
+    }
+}
+
 #[tokio::test]
 async fn services_and_handlers_survive_a_restart_of_the_agent() {
     let (dir, other) = (tempfile::tempdir().expect("a directory"), start("other", None));
