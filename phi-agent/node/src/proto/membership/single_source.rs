@@ -81,7 +81,7 @@ pub(super) fn on_return(id: NodeId, source: NodeId, members: &mut Membership, ne
     let Some(member) = members.get(id).filter(|member| !member.is_established()) else { return };
     // A node that reaches all members that it has heard of need not greet each one that returns.
     let is_doubted = member.rests_on_one_source()
-        || !member.claims.is_confirmed && members.iter().any(Member::rests_on_one_source);
+        || !is_addr_backed(member, members) && members.iter().any(Member::rests_on_one_source);
     if !is_doubted || shares_network(source, members) {
         return;
     }
@@ -90,6 +90,13 @@ pub(super) fn on_return(id: NodeId, source: NodeId, members: &mut Membership, ne
         *member.is_addr_unconfirmed_mut() = true;
     }
     hello::visit(addr, net); // its answer ends the doubt
+}
+
+/// Returns whether more than one source speaks for the address of `member`. For an absent one, the
+/// own disk passes as the second source, although it may only repeat the first.
+pub(super) fn is_addr_backed(member: &Member, members: &Membership) -> bool {
+    let was_met = || members.sought.contains(&(member.id, member.addr));
+    member.is_established() || member.claims.is_confirmed && (member.is_present() || was_met())
 }
 
 /// Returns whether `source` is on loopback, so that both reach the same addresses.

@@ -240,18 +240,16 @@ fn the_word_of_the_only_other_host_is_no_reason_to_route_even_after_a_restart() 
     assert_eq!(site.unrouted(2), [""; 0]);
 }
 
-/// Method: host 3 is cut off while two members start behind host 1, and a new host 4 joins. The
-/// two then restart without their host, and so know host 3 only from their disks.
-#[test]
-fn a_host_that_was_down_at_their_start_is_routed_to_only_by_those_that_reach_it() {
-    let mut site = Site::of_hosts(3);
+/// Returns a site whose host 3 was cut off while two members started behind host 1, and a new host
+/// 4 joined. The two have restarted since, and may have been without their host for a while.
+fn site_with_unmet_host(is_alone_at_first: bool) -> Site {
+    let (mut site, apps) = (Site::of_hosts(3), [FIRST_APP, FIRST_APP + 1]);
     site.net.partition(&[3], &[1, 2, 4], true);
-    site.net.partition(&[4], &[FIRST_APP, FIRST_APP + 1], true);
+    site.net.partition(&[4], &apps, true);
     site.net.run(20 * SECOND);
     site.net.start(4, config(4, 1), &[addr(1)]);
     site.deploy(FIRST_APP, &[1, 1]);
-    let apps = [FIRST_APP, FIRST_APP + 1];
-    site.net.partition(&apps, &[1], true);
+    site.net.partition(&apps, &[1], is_alone_at_first);
     let disks = apps.map(|app| site.net.saved(app));
     for (app, disk) in apps.into_iter().zip(&disks) {
         site.net.start(app, config(app, 2), &[addr(1)]);
@@ -260,11 +258,24 @@ fn a_host_that_was_down_at_their_start_is_routed_to_only_by_those_that_reach_it(
     site.net.run(30 * SECOND);
     site.net.partition(&apps, &[1], false);
     site.net.run(30 * SECOND);
-    site.net.partition(&[3], &[1, 2, 4], false);
-    site.net.run(30 * SECOND);
-    assert!(site.net.node(FIRST_APP).member(id(3)).unwrap().is_present());
-    assert!(site.unrouted(FIRST_APP).contains(&"n3"));
-    assert!(!site.unrouted(4).contains(&"n3"));
+    site
+}
+
+#[test]
+fn a_host_that_was_down_at_their_start_is_routed_to_only_by_those_that_reach_it() {
+    for (is_alone_at_first, restarts) in
+        [(true, false), (true, true), (false, false), (false, true)]
+    {
+        let mut site = site_with_unmet_host(is_alone_at_first);
+        site.net.partition(&[3], &[1, 2, 4], false);
+        if restarts {
+            site.net.start(3, config(3, 2), &[addr(1)]);
+        }
+        site.net.run(30 * SECOND);
+        assert!(site.net.node(FIRST_APP).member(id(3)).unwrap().is_present());
+        assert!(site.unrouted(FIRST_APP).contains(&"n3"), "{is_alone_at_first} {restarts}");
+        assert!(!site.unrouted(4).contains(&"n3"));
+    }
 }
 
 #[test]

@@ -292,7 +292,7 @@ fn long_a_removed_service_and_a_retired_host_do_not_come_back_from_an_old_disk()
 
 /// Cuts the power, and boots the hosts in this `order`. Host 0 stays off, and host 1 has a disk
 /// from before that one restarted or died.
-fn boot_with_old_disk(site: &mut Site, has_restarted: bool, was_down: bool, order: [usize; 2]) {
+fn boot_with_old_disk(site: &mut Site, (has_restarted, was_down): (bool, bool), order: [usize; 2]) {
     let old = site.world.hosts[1].disk.clone();
     if has_restarted {
         site.restart_in_turn(&[0]);
@@ -318,7 +318,7 @@ fn long_one_old_disk_ends_no_alarm_on_any_host() {
     for (has_restarted, was_down) in [(false, false), (false, true), (true, false), (true, true)] {
         for order in [[1, 2], [2, 1]] {
             on_site(3, |site| {
-                boot_with_old_disk(site, has_restarted, was_down, order);
+                boot_with_old_disk(site, (has_restarted, was_down), order);
                 let seen = [site.view(1, 0), site.view(2, 0)].map(alarms);
                 assert_eq!(seen, [(Shown::Alarm, was_down); 2]);
             });
