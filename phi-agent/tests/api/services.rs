@@ -240,6 +240,13 @@ async fn a_wait_asks_again_while_the_answer_is_pending() {
     }
 }
 
+async fn serve_after_closing(count: usize, listener: tokio::net::UnixListener, mock: axum::Router) {
+    for _ in 0..count {
+        drop(listener.accept().await);
+    }
+    axum::serve(listener, mock).await.expect("it serves");
+}
+
 /// Method: a mock agent closes connections unread, as the real one does for a user with too many.
 #[tokio::test]
 async fn a_wait_repeats_a_question_that_the_agent_has_not_taken_but_not_for_long() {
@@ -253,12 +260,7 @@ async fn a_wait_repeats_a_question_that_the_agent_has_not_taken_but_not_for_long
         let listener = tokio::net::UnixListener::bind(&socket).expect("a free path");
         let answer = axum::routing::get(up.to_string());
         let mock = axum::Router::new().route("/v1/verdict", answer);
-        let agent = tokio::spawn(async move {
-            for _ in 0..closed {
-                drop(listener.accept().await);
-            }
-            axum::serve(listener, mock).await
-        });
+        let agent = tokio::spawn(serve_after_closing(closed, listener, mock));
         let exit = code(&mut phi(&socket, "wait db/pg up --timeout 10s")).await;
         assert_eq!(exit == 0, is_met, "{exit}");
         agent.abort();
