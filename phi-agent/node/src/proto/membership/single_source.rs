@@ -79,9 +79,7 @@ pub(super) fn admit(
 /// trust it. A new node takes any word about absent members, and a return brings no address.
 pub(super) fn on_return(id: NodeId, source: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(member) = members.get(id).filter(|member| !member.is_established()) else { return };
-    // A node that reaches all members that it has heard of need not greet each one that returns.
-    let is_doubted = member.rests_on_one_source()
-        || !is_addr_backed(member, members) && members.iter().any(Member::rests_on_one_source);
+    let is_doubted = member.rests_on_one_source() || !is_addr_backed(member, members);
     if !is_doubted || shares_network(source, members) {
         return;
     }

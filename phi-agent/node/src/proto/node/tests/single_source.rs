@@ -278,6 +278,25 @@ fn a_host_that_was_down_at_their_start_is_routed_to_only_by_those_that_reach_it(
     }
 }
 
+/// Method: they know no other host, so nothing has shown them yet that they reach only their own.
+#[test]
+fn the_only_other_host_is_not_routed_to_either_if_it_was_down_at_their_start() {
+    let (mut site, apps) = (Site::of_hosts(2), [FIRST_APP, FIRST_APP + 1]);
+    site.net.partition(&[2], &[1], true);
+    site.net.run(20 * SECOND);
+    site.deploy(FIRST_APP, &[1, 1]);
+    let disks = apps.map(|app| site.net.saved(app));
+    for (app, disk) in apps.into_iter().zip(&disks) {
+        site.net.start(app, config(app, 2), &[addr(1)]);
+        site.net.remind(app, disk);
+    }
+    site.net.run(30 * SECOND);
+    site.net.partition(&[2], &[1], false);
+    site.net.run(30 * SECOND);
+    assert!(site.net.node(FIRST_APP).member(id(2)).unwrap().is_present());
+    assert_eq!(site.unrouted(FIRST_APP), ["n2"]);
+}
+
 #[test]
 fn a_single_program_on_loopback_routes_to_the_hosts_that_its_own_one_reaches() {
     let mut site = Site::of_hosts(3);
