@@ -24,8 +24,16 @@ pub(super) struct Inquiries {
 #[derive(Debug)]
 pub(super) struct Inquiry {
     pub(super) presence: Presence,
-    pub(super) source: NodeId,
+    pub(super) origin: Origin,
     began: Timestamp,
+}
+
+/// Where the report of a member comes from.
+#[derive(Debug, Clone, Copy)]
+pub(super) struct Origin {
+    pub(super) source: NodeId,
+    /// Nothing shows that this node can use the reported address.
+    pub(super) is_addr_unconfirmed: bool,
 }
 
 impl Inquiries {
@@ -41,9 +49,9 @@ impl Inquiries {
         self.by_subject.keys().copied()
     }
 
-    pub(super) fn begin(&mut self, presence: &Presence, source: NodeId, now: Timestamp) {
+    pub(super) fn begin(&mut self, presence: &Presence, origin: Origin, now: Timestamp) {
         debug_assert!(self.has_room());
-        let inquiry = Inquiry { presence: presence.clone(), source, began: now };
+        let inquiry = Inquiry { presence: presence.clone(), origin, began: now };
         self.by_subject.insert(presence.id, inquiry);
     }
 

@@ -297,6 +297,18 @@ fn the_only_other_host_is_not_routed_to_either_if_it_was_down_at_their_start() {
     assert_eq!(site.unrouted(FIRST_APP), ["n2"]);
 }
 
+/// Method: they say hello to the host before they adopt its verdict, so it enters the table later.
+#[test]
+fn a_host_that_is_down_when_they_restart_with_empty_disks_is_not_routed_to() {
+    let mut site = Site::of_hosts(3);
+    site.net.partition(&[3], &[1, 2], true);
+    site.net.run(20 * SECOND);
+    site.deploy_with(FIRST_APP, &[1, 1], |app| config(app, 2));
+    assert!(!site.net.node(FIRST_APP).member(id(3)).unwrap().is_present());
+    assert!(site.unrouted(FIRST_APP).contains(&"n3"));
+    assert!(!site.unrouted(2).contains(&"n3"), "the other hosts have met it");
+}
+
 #[test]
 fn a_single_program_on_loopback_routes_to_the_hosts_that_its_own_one_reaches() {
     let mut site = Site::of_hosts(3);
