@@ -235,3 +235,37 @@ impl Plan {
         second.get(self.rng.below(second.len())).into_iter().for_each(|draw| draw(self));
     }
 }
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    #[test]
+    #[ignore = "long: .ci/run"]
+    fn long_hosts_outside_a_flapping_rack_name_it_and_those_inside_name_themselves() {
+        let nodes = 12;
+        let rack_of = |host: usize| host / 3;
+        let label = |host| [("rack".parse().unwrap(), rack_of(host).to_string())];
+        for (seed, bad_rack) in (0..).zip(0..4) {
+            let inside: Vec<_> = (0..nodes).filter(|host| rack_of(*host) == bad_rack).collect();
+            let mut plan = Plan::new(nodes, (1_000 * BEGIN_S, 90), SimRng::new(seed, 4));
+            for round in 0..4 {
+                plan.fault_at("partition", &format!("nodes = {inside:?}"), (round * 20_000, 6_000));
+            }
+            let labels = (0..nodes).map(|host| Labels::new(label(host).into()).unwrap());
+            let (named, _) = plan.run((0, 0.0), labels.collect(), seed).unwrap();
+
+            for host in 0..nodes {
+                let own = named.iter().filter(|it| it.observer == host);
+                let flapping = own.filter(|it| it.finding.kind == Kind::Flapping);
+                let blamed: BTreeSet<_> =
+                    flapping.map(|it| it.finding.subject.to_string()).collect();
+                let is_inside = inside.contains(&host);
+                let cause = if is_inside { format!("n{host}") } else { format!("rack={bad_rack}") };
+                assert_eq!(blamed, [cause].into(), "seed {seed}, on n{host}");
+            }
+        }
+    }
+}
