@@ -200,18 +200,23 @@ const LATE_SWITCH: &str = "
         { at = '30s', for = '60s', fault = 'cut' },
     ]";
 
+/// With fewer spokes, most have a hub as a neighbour that sends them no heartbeats, and read its
+/// table for that reason.
 const SPOKES_JOIN: &str = "
-    title = 'five hosts that reach only two others join one by one'
-    nodes = 7
+    title = 'eight hosts that reach only two others join one by one'
+    nodes = 10
     duration = '70s'
     keys = [1]
     fault = [
-        { at = '0s', fault = 'cut', from = '2..7', to = '2..7' },
+        { at = '0s', fault = 'cut', from = '2..10', to = '2..10' },
         { at = '6s', fault = 'join', nodes = [2] },
         { at = '9s', fault = 'join', nodes = [3] },
         { at = '12s', fault = 'join', nodes = [4] },
         { at = '15s', fault = 'join', nodes = [5] },
         { at = '18s', fault = 'join', nodes = [6] },
+        { at = '21s', fault = 'join', nodes = [7] },
+        { at = '24s', fault = 'join', nodes = [8] },
+        { at = '27s', fault = 'join', nodes = [9] },
     ]";
 
 pub(crate) fn row(name: &str) -> Row {
