@@ -6,6 +6,7 @@
 use std::cmp::Reverse;
 
 use super::Node;
+use crate::proto::send::storm;
 use crate::proto::state::Liveness;
 use crate::proto::table::Member;
 use crate::wire::List;
@@ -44,8 +45,13 @@ impl Node {
         if !self.net.cx.me.beat().is_multiple_of(beats) {
             return;
         }
+        // An overrun seed is silent too, and a record from each new member would add to its load.
+        let is_storm_over = |member: &&Member| {
+            storm::ends_at(member.addr, &self.members, &self.net) <= self.net.cx.now
+        };
         let members = self.members.present().filter(|member| member.rests_on_one_source());
-        let ids = List::first_of(members.map(|member| member.id).collect::<Vec<_>>());
+        let named = members.filter(is_storm_over);
+        let ids = List::first_of(named.map(|member| member.id).collect::<Vec<_>>());
         if self.records().draft().single_source != ids {
             self.edit_record(self.net.cx.now).single_source = ids;
         }

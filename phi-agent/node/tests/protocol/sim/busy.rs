@@ -3,6 +3,8 @@
 
 use phi_node::internal::sim::{Change, Moment, Scenario, State, run, run_with_story};
 
+use super::safeguards::{is_met, row};
+
 fn scenario(nodes: usize, seconds: u64, faults: &str) -> Scenario {
     let text =
         format!("title = 'busy'\nnodes = {nodes}\nduration = '{seconds}s'\nfault = [{faults}]");
@@ -31,6 +33,13 @@ fn long_busy_seeds_are_not_declared_down() {
         let outcome = run(&scenario(nodes, 40, &busy), seed);
         assert_eq!(outcome.false_downs, 0, "seed {seed}: {nodes} members, {cost} ms");
     }
+}
+
+/// Each datagram that a new member sends to all others also waits in the sockets of the seeds.
+#[test]
+#[ignore = "long: .ci/run"]
+fn long_a_fleet_with_overrun_seeds_forms_in_time() {
+    assert!(is_met(&row("busier-seeds-100"), 4));
 }
 
 /// Method: member 1 pauses for a random time, so that it declares a stall. When it has caught up,
