@@ -242,11 +242,25 @@ mod tests {
 
     use super::*;
 
+    const fn rack_of(host: usize) -> usize {
+        host / 3
+    }
+
+    /// Returns what `host` must name while `bad_rack` flaps.
+    fn cause(host: usize, bad_rack: usize) -> String {
+        if rack_of(host) == bad_rack { format!("n{host}") } else { format!("rack={bad_rack}") }
+    }
+
+    /// Returns all that `host` has ever reported as flapping.
+    fn flapping(named: &[Named], host: usize) -> BTreeSet<String> {
+        let findings = named.iter().filter(|it| it.observer == host).map(|it| &it.finding);
+        findings.filter(|it| it.kind == Kind::Flapping).map(|it| it.subject.to_string()).collect()
+    }
+
     #[test]
     #[ignore = "long: .ci/run"]
     fn long_hosts_outside_a_flapping_rack_name_it_and_those_inside_name_themselves() {
         let nodes = 12;
-        let rack_of = |host: usize| host / 3;
         let label = |host| [("rack".parse().unwrap(), rack_of(host).to_string())];
         for (seed, bad_rack) in (0..).zip(0..4) {
             let inside: Vec<_> = (0..nodes).filter(|host| rack_of(*host) == bad_rack).collect();
@@ -258,13 +272,7 @@ mod tests {
             let (named, _) = plan.run((0, 0.0), labels.collect(), seed).unwrap();
 
             for host in 0..nodes {
-                let own = named.iter().filter(|it| it.observer == host);
-                let flapping = own.filter(|it| it.finding.kind == Kind::Flapping);
-                let blamed: BTreeSet<_> =
-                    flapping.map(|it| it.finding.subject.to_string()).collect();
-                let is_inside = inside.contains(&host);
-                let cause = if is_inside { format!("n{host}") } else { format!("rack={bad_rack}") };
-                assert_eq!(blamed, [cause].into(), "seed {seed}, on n{host}");
+                assert_eq!(flapping(&named, host), [cause(host, bad_rack)].into(), "on n{host}");
             }
         }
     }
