@@ -54,6 +54,15 @@ impl Site {
         self.net.run(60 * SECOND);
     }
 
+    /// Restarts all members behind hosts at once, each with its disk.
+    fn restart_apps(&mut self) {
+        let disks: Vec<_> = self.apps.iter().map(|(app, _)| self.net.saved(*app)).collect();
+        for (&(app, home), disk) in self.apps.iter().zip(&disks) {
+            self.net.start(app, config(app, 2), &[addr(home)]);
+            self.net.remind(app, disk);
+        }
+    }
+
     /// Returns three hosts. Each will have two members at the same two inner addresses.
     fn with_same_addresses() -> Self {
         let mut site = Self::of_hosts(3);
@@ -250,11 +259,7 @@ fn site_with_unmet_host(is_alone_at_first: bool) -> Site {
     site.net.start(4, config(4, 1), &[addr(1)]);
     site.deploy(FIRST_APP, &[1, 1]);
     site.net.partition(&apps, &[1], is_alone_at_first);
-    let disks = apps.map(|app| site.net.saved(app));
-    for (app, disk) in apps.into_iter().zip(&disks) {
-        site.net.start(app, config(app, 2), &[addr(1)]);
-        site.net.remind(app, disk);
-    }
+    site.restart_apps();
     site.net.run(30 * SECOND);
     site.net.partition(&apps, &[1], false);
     site.net.run(30 * SECOND);
@@ -281,15 +286,11 @@ fn a_host_that_was_down_at_their_start_is_routed_to_only_by_those_that_reach_it(
 /// Method: they know no other host, so nothing has shown them yet that they reach only their own.
 #[test]
 fn the_only_other_host_is_not_routed_to_either_if_it_was_down_at_their_start() {
-    let (mut site, apps) = (Site::of_hosts(2), [FIRST_APP, FIRST_APP + 1]);
+    let mut site = Site::of_hosts(2);
     site.net.partition(&[2], &[1], true);
     site.net.run(20 * SECOND);
     site.deploy(FIRST_APP, &[1, 1]);
-    let disks = apps.map(|app| site.net.saved(app));
-    for (app, disk) in apps.into_iter().zip(&disks) {
-        site.net.start(app, config(app, 2), &[addr(1)]);
-        site.net.remind(app, disk);
-    }
+    site.restart_apps();
     site.net.run(30 * SECOND);
     site.net.partition(&[2], &[1], false);
     site.net.run(30 * SECOND);
@@ -355,6 +356,20 @@ fn a_host_knows_the_members_that_must_leave_before_it() {
     site.net.leave(1);
     site.net.run(15 * SECOND);
     assert_eq!([site.net.counted(2), site.net.counted(3)], [(2, 2); 2]);
+}
+
+#[test]
+fn seeds_behind_a_host_are_its_dependants_once_the_join_storm_is_over() {
+    let mut site = Site::new(3, &[1, 1]);
+    // Without a seed, it would take the oldest member for the rest of the cluster.
+    site.net.upgrade(1, 2 * SECOND, &[addr(2)]);
+    site.net.run(15 * SECOND);
+    for host in [2, 3] {
+        site.net.upgrade(host, 2 * SECOND, &[addr(1), addr(FIRST_APP), addr(FIRST_APP + 1)]);
+        site.net.run(15 * SECOND);
+    }
+    assert_eq!(site.dependants(1), ["n11", "n12"]);
+    assert_eq!(site.cut_off_first(), [true, false]);
 }
 
 #[test]
