@@ -8,7 +8,7 @@ use super::words::few;
 use crate::views::view::{MemberView, MembersView};
 
 /// The major and the minor number of the oldest version that is supported.
-const OLDEST: (u32, u32) = (0, 14);
+const OLDEST: (u32, u32) = (0, 15);
 
 /// Returns a note that names the members with an older version.
 pub(super) fn note(view: &MembersView) -> Option<String> {
@@ -43,9 +43,9 @@ mod tests {
         view.members[1].name = "old".parse().unwrap();
         let problems = Status::new(&view, &own, &[]).problems.len();
         for (version, is_named) in [
-            (Some("0.13.9"), true),
+            (Some("0.14.9"), true),
             (Some("0.2.0"), true),
-            (Some("0.14.0"), false),
+            (Some("0.15.0"), false),
             (Some("0.100.0"), false),
             (Some("1.0.0"), false),
             (Some("other"), false),

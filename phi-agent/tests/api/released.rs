@@ -96,6 +96,12 @@ fn settings_and_key_of_dc40637_are_accepted() {
     assert_accepted_with_job(key, include_str!("../released/dc40637/phi.toml"));
 }
 
+#[test]
+fn settings_and_key_of_b7207db_are_accepted() {
+    let key = include_str!("../released/b7207db/test.key");
+    assert_accepted_with_job(key, include_str!("../released/b7207db/phi.toml"));
+}
+
 /// Method: the sample also has the table of a job.
 fn assert_accepted_with_job(key: &str, sample: &str) {
     let (settings, job) = sample.split_once("#[services.backup]\n").expect("a job");

@@ -232,7 +232,7 @@ fn assert_members_and_services_open(release: &str, services: &str, reasons: &[(&
     ip("addr add 192.0.2.1/24 dev lo");
     let _web = TcpListener::bind("192.0.2.1:8080").expect("a free port");
     let mut own = start_from(release, &["members", "services.json"], &[]);
-    let known = if release == "dc40637" { 7 } else { 5 };
+    let known = if matches!(release, "dc40637" | "b7207db") { 7 } else { 5 };
     let majority = json!({"present": 1, "known": known, "held": false});
     assert_eq!(ask(&own, "status").get("majority"), Some(&majority));
     assert_eq!(own.member("left").get("state"), Some(&json!("left")));
@@ -316,6 +316,16 @@ fn members_and_services_of_f12c8fc_open_whole() {
 #[test]
 fn members_and_services_of_dc40637_open_whole() {
     assert_members_and_jobs_open("dc40637", include_str!("../released/dc40637/services.json"));
+}
+
+/// Method: the same cluster, with a host that has expired and does not count, the services of other
+/// hosts, and a unit that the shutdown has stopped. The agent finds that it has booted since.
+#[test]
+fn members_and_services_of_b7207db_open_whole() {
+    let text = include_str!("../released/b7207db/services.json");
+    let has_booted = text.replace(r#""has_booted":false"#, r#""has_booted":true"#);
+    assert_ne!(text, has_booted);
+    assert_members_and_jobs_open("b7207db", &has_booted);
 }
 
 fn assert_members_and_jobs_open(release: &str, services: &str) {

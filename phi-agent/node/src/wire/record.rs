@@ -39,8 +39,8 @@ const RESERVED_BYTES: usize = 3_300;
 /// The most bytes of one service next to its name and its message.
 const SERVICE_BYTES: usize = 17;
 
-/// The only field of a recalled record, which holds all others. So version 0.14.0 sees no services
-/// in it, and the original takes precedence in the order of bytes.
+/// The only field of a recalled record, which holds all others. So the original takes precedence in
+/// the order of bytes.
 const RECALLED: u8 = 24;
 
 type Fields = Vec<(u8, Vec<u8>)>;
@@ -710,12 +710,12 @@ mod tests {
     /// Method: the first record has services of each kind. The others are those of witnesses, after
     /// the agent of a member with a port was killed, and then that port closed.
     #[test]
-    fn records_of_dc40637_are_understood() {
+    fn records_of_b7207db_are_understood() {
         use ServiceReason::{Alive, Exited, Maintenance, Starting};
 
-        let contents = captured(include_str!("../../../tests/released/dc40637/records.txt"));
+        let contents = captured(include_str!("../../../tests/released/b7207db/records.txt"));
         let own = &contents[0];
-        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.14.0");
+        assert_eq!(own.agent.as_ref().unwrap().as_str(), "0.15.0");
         let find = |name| own.services.iter().find(|it| it.name.as_str() == name).unwrap();
         let jobs = own.services.iter().filter(|service| service.is_job());
         let jobs = jobs.map(|job| (job.name.as_str(), job.reason, job.code));

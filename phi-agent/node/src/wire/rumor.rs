@@ -248,7 +248,7 @@ impl Presence {
     }
 
     /// Returns the value of `placed` that marks a member that has expired. It names the refutation,
-    /// because version 0.14.0 passes the mark on even after the member has returned.
+    /// so that it holds only for this absence.
     const fn expiry_mark(&self) -> Incarnation {
         Incarnation { start: 0, refutation: self.incarnation.refutation.saturating_add(1) }
     }

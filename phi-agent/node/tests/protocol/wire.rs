@@ -319,9 +319,9 @@ fn encoded_messages_match_the_sample_bytes() {
 /// Method: these datagrams were captured in a cluster of 14 agents, of which one died, one froze
 /// and one left.
 #[test]
-fn datagrams_of_dc40637_encode_to_the_same_bytes() {
-    let released = include_str!("../../../tests/released/dc40637/datagrams.txt");
-    assert_eq!(released.lines().count(), 32);
+fn datagrams_of_b7207db_encode_to_the_same_bytes() {
+    let released = include_str!("../../../tests/released/b7207db/datagrams.txt");
+    assert_eq!(released.lines().count(), 39);
     for line in released.lines() {
         let decoded = Datagram::decode(&unhex(line)).expect(line);
         assert_eq!(hex(&decoded.encode().expect("fits")), line);

@@ -4,7 +4,6 @@
 //! 89ab…            checksum of the rest
 //! 1797924000.25    when it was written, in seconds since 1970
 //! AbCd…            one member per line
-//! ~ AbCd…          a member that has expired, after a tombstone that only 0.14.0 believes
 //! - 4f2a… 3.0      a forgotten member, with its last incarnation
 //! + 7c01… 10.0.0.2:16180        the address at which a handshake has shown a member to be
 //! @ 917            the boot of this host in which the next lines were saved
@@ -13,7 +12,8 @@
 //! ```
 //!
 //! Versions up to 0.4.0 wrote no last line, versions up to 0.7.0 no addresses, and versions up to
-//! 0.14.0 neither expired members nor services.
+//! 0.14.0 neither expired members nor services. Version 0.15.0 wrote `~ ` before a member that had
+//! expired, and a tombstone for it that must not be believed.
 
 use std::fmt::Write as _;
 use std::net::SocketAddr;
@@ -46,10 +46,6 @@ impl Lines {
         let mut text = String::new();
         for member in &memory.members {
             let Ok(bytes) = member.to_bytes() else { continue };
-            // After a rollback, 0.14.0 would count it again. The tombstone makes all forget it.
-            if member.has_expired() {
-                let _ = write!(text, "- {} {}\n~ ", member.id, member.incarnation);
-            }
             STANDARD.encode_string(bytes, &mut text);
             text.push('\n');
         }
@@ -220,16 +216,12 @@ pub(crate) mod tests {
         assert_eq!(parse(&text, at(0)), Some(all), "the clock of the host was reset");
     }
 
-    /// Method: 0.14.0 reads a tombstone after `- `, and a member from a line of pure Base64.
     #[test]
-    fn an_expired_member_comes_back_and_is_forgotten_only_after_a_rollback() {
+    fn an_expired_member_comes_back() {
         let expired = Presence { wire_state: WireState::Down, ..member(1, 7) }.into_expired();
-        let written = Memory { members: vec![expired.clone()], ..memory(0) };
+        let written = Memory { members: vec![expired], ..memory(0) };
         let text = Lines::new(&written, &setup()).file(SystemTime::UNIX_EPOCH);
         assert_eq!(parse(&text, SystemTime::UNIX_EPOCH).expect("valid").memory, written);
-        let lines = || text.lines().skip(2);
-        assert!(lines().all(|line| STANDARD.decode(line).is_err()));
-        assert_eq!(lines().find_map(forgotten), Some((expired.id, expired.incarnation)));
     }
 
     #[test]
@@ -289,6 +281,17 @@ pub(crate) mod tests {
             "f47d45e8036e5f72956984f13288304d 192.0.2.2:16180",
         ];
         assert_eq!(lines, expected);
+    }
+
+    /// Method: the file has one member that has expired, and the services of three hosts.
+    #[test]
+    fn the_expired_member_and_the_services_of_b7207db_are_read() {
+        let text = include_str!("../../../../tests/released/b7207db/members");
+        let Remembered { memory, setup } = parse(text, SystemTime::UNIX_EPOCH).expect("valid");
+        let expired = memory.members.iter().filter(|member| member.has_expired());
+        assert!(expired.map(|member| member.name.as_str()).eq(["expired"]));
+        assert_eq!((memory.members.len(), memory.forgotten.len()), (8, 0));
+        assert_eq!(setup.expect("a setup").inventories.of_hosts.len(), 3);
     }
 
     /// Goal: no damage makes up a member, not even that of a single letter.

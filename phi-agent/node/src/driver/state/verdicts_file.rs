@@ -80,6 +80,18 @@ mod tests {
     use crate::wire::Span;
 
     #[test]
+    fn the_date_in_a_file_of_b7207db_is_read() {
+        let members = include_str!("../../../../tests/released/b7207db/members");
+        let remembered = crate::driver::state::memory_file::parse(members, std::time::UNIX_EPOCH);
+        let folder = tempfile::tempdir().unwrap();
+        let dir = StoredIdentity::open(folder.path()).unwrap().dir.unwrap();
+        let released = include_str!("../../../../tests/released/b7207db/verdicts.json");
+        fs::write(dir.path.join(FILE), released).unwrap();
+        let verdicts = renew(&dir, &remembered.unwrap().memory, Duration::ZERO);
+        assert!(verdicts.values().any(|date| date.as_secs() == 1_799_268_213));
+    }
+
+    #[test]
     fn a_verdict_keeps_its_date_through_several_power_cuts_until_the_member_is_back() {
         let folder = tempfile::tempdir().unwrap();
         let dir = StoredIdentity::open(folder.path()).unwrap().dir.unwrap();
