@@ -11,5 +11,6 @@ mod invisible;
 mod jobs;
 mod kills;
 mod routing;
+mod shutdown;
 mod trees;
 mod watchdog;

@@ -18,7 +18,14 @@ BREAKS = "ExecStartPre=test ! -e /var/broken\n"
 DAWDLES = f"ExecStartPre=sh -c 'test ! -e /var/broken || sleep {LATE_S}'\n"
 # Each of these settings mounts a new /proc, which has the kernel's boot id and not the container's.
 CONTAINERS_PROC = "[Service]\nProtectProc=default\nProtectKernelTunables=no\nProtectControlGroups=no\n"
+# The program ends without any signal to `phi beat`.
+STOPS_ITSELF = "ExecStop=sh -c 'touch /tmp/stop; sleep 2'\n"
+OWN_PATH = "Environment=PATH=/opt/venv/bin\n"
 EXPECTED = {
+    "execstop": "overdue",
+    "socket": "overdue",
+    "ondemand": "ended",
+    "ownpath": "ended",
     "healthy": "alive",
     "late": "alive",
     "broken": "overdue",
@@ -31,17 +38,23 @@ EXPECTED = {
 
 def install(host: SystemdHost) -> None:
     """Starts each service of `EXPECTED`. The units are that of the guide, with one more line."""
-    host.write("/usr/local/bin/worker", "#!/bin/sh\nexec sleep 9999\n")
+    host.write("/usr/local/bin/worker", "#!/bin/sh\nexec /bin/sleep 9999\n")
     host.run("chmod +x /usr/local/bin/worker; useradd --system worker")
     (printed,) = blocks("A process")
     extras = {"healthy": "", "late": DAWDLES, "broken": BREAKS, "check": BREAKS, "disabled": ""}
-    for name, extra in (extras | {"timer": ""}).items():
+    extras |= {"execstop": BREAKS + STOPS_ITSELF, "socket": BREAKS, "ownpath": OWN_PATH}
+    for name, extra in (extras | {"timer": "", "ondemand": ""}).items():
         unit = printed.replace("phi beat worker", f"phi beat {name}") + extra + ENABLED
         if name == "check":
             unit = unit.replace("-- /usr/local/bin/worker", "--while true")
+        if name == "execstop":
+            unit = unit.replace("/usr/local/bin/worker", "sh -c 'until [ -e /tmp/stop ]; do sleep 0.1; done'")
         host.write(f"{UNITS}/{name}.service", unit)
     host.write(f"{UNITS}/timer.timer", "[Timer]\nOnActiveSec=1s\nAccuracySec=1s\n")
-    host.run(f"systemctl enable --now {' '.join(extras)}; systemctl start timer.timer")
+    for name in ("socket", "ondemand"):
+        host.write(f"{UNITS}/{name}.socket", f"[Socket]\nListenStream=/run/{name}.sock\n")
+        host.run(f"systemctl start {name}.socket")
+    host.run(f"systemctl enable --now {' '.join(extras)}; systemctl start timer.timer ondemand")
     command = "echo $$ >/run/terminal; exec env --default-signal phi beat terminal -- sleep 9999"
     host.run(f"setsid -f sh -c '{command}' >/dev/null 2>&1")
     for name in EXPECTED:
@@ -62,7 +75,7 @@ def units_after_reboot(program: Path) -> Figures:
         host.run("systemctl daemon-reload; systemctl restart phi")
         install(host)
         host.run("kill -INT -- -$(cat /run/terminal)")  # Ctrl-C reaches the whole group.
-        host.run("systemctl disable --now disabled; touch /var/broken")
+        host.run("systemctl disable --now disabled ownpath; touch /var/broken")
         host.reboot(off_s=1)
         time.sleep(LATE_S - NEWS_S)
         is_early = not reader.succeeds("phi")
@@ -70,7 +83,7 @@ def units_after_reboot(program: Path) -> Figures:
         found = services()
         report = reader.attempt("phi").stdout
         print(report, flush=True)
-        host.run("rm /var/broken; systemctl start broken check")
+        host.run("rm -f /var/broken /tmp/stop; systemctl start broken check execstop socket")
         reader.until("phi")
     figures: Figures = {
         name: (found.get(name) != (reason, False), 0) for name, reason in EXPECTED.items()
