@@ -34,6 +34,19 @@ tests:
         expr: count by (alertname) (ALERTS)
         exp_samples: [{ labels: '{alertname="PhiNoMajority"}', value: 1 }]
 
+  - name: an expired host neither turns maintenance into an alert, nor silences a service
+    interval: 15s
+    input_series:
+      - { series: 'phi_service_down{job="phi",instance="a",member="db1",name="pg"}', values: 1x16 }
+      - { series: 'phi_majority_held{job="phi",instance="a"}', values: 0x16 }
+      - { series: 'phi_members{job="phi",instance="a",state="away"}', values: 2x16 }
+      - { series: 'phi_members{job="phi",instance="a",state="down"}', values: 0x16 }
+      - { series: 'phi_members{job="phi",instance="a",state="expired"}', values: 1x16 }
+    promql_expr_test:
+      - eval_time: 4m
+        expr: count by (alertname) (ALERTS)
+        exp_samples: [{ labels: '{alertname="PhiServiceDown"}', value: 1 }]
+
   - name: a finding of several hosts is one alert
     interval: 15s
     input_series:

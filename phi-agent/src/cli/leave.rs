@@ -1,13 +1,12 @@
 //! `phi leave`: stops the local agent, for good or for a while.
 
-use std::collections::BTreeSet;
-
 use phi_node::ident::Name;
 use phi_node::internal::proto::AWAY_MAX;
 
 use super::exit::{self, Exit};
 use super::{SocketArg, connect};
 use crate::api::leave::LeaveOutcome;
+use crate::diagnosis::words::few;
 use crate::settings::HumanDuration;
 use crate::views::own::SelfView;
 
@@ -39,8 +38,9 @@ maintenance window is saved neither on this host's disk nor on another member.
 
 The agent stops even then. To restart it, `systemctl restart phi` is enough.
 
-If the other hosts know some members only through this one, such as containers on its internal
-network, the command names them and exits with 1. The agent then keeps running. Stop them first.
+If groups of members reach each other only through this host, such as its containers and the other
+hosts, the command names the groups and exits with 1. The agent then keeps running. Stop the group
+that is not to stay, and repeat the command. With --back-within, the command only warns.
 
 Run this command as root or as the agent's user. Other users get exit code 77.";
 
@@ -61,8 +61,18 @@ pub(super) async fn run(args: &LeaveArgs) -> Exit {
 async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
     let client = connect::client(&args.socket)?;
     let own = client.own().await?;
-    if !own.dependants.is_empty() {
-        return Err(Exit::Failed(refusal(&own)));
+    if let Some(link) = only_link(&own) {
+        if args.back_within.is_none() {
+            return Err(Exit::Failed(format!(
+                "{} has not left. {link} They would keep counting each other as down, which can \
+                 cost the majority. Choose the group that stays, let the other members leave, and \
+                 repeat this command",
+                own.name
+            )));
+        }
+        exit::warn(&format!(
+            "{link} Until it is back, they report each other as down, and can lose their majority"
+        ));
     }
     let response = client.leave(args.back_within.map(|time| time.0)).await?;
     let name = &own.name;
@@ -90,15 +100,16 @@ async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
     Ok(printed)
 }
 
-fn refusal(own: &SelfView) -> String {
-    let names: BTreeSet<&str> = own.dependants.iter().map(Name::as_str).collect();
-    format!(
-        "{} has not left, because the other members reach these only through it: {}. They would \
-         keep counting them as down, which can cost the majority. Let those members leave first, \
-         and repeat this command",
-        own.name,
-        Vec::from_iter(names).join(", ")
-    )
+/// Names the groups of members that reach each other only through this host, if there are any.
+fn only_link(own: &SelfView) -> Option<String> {
+    let list = |group: &Vec<Name>| {
+        let names: Vec<&str> = group.iter().map(Name::as_str).collect();
+        format!("({})", few(&names))
+    };
+    let groups: Vec<String> = own.linked_groups.iter().map(list).collect();
+    let (name, groups) = (&own.name, groups.join(", "));
+    (!groups.is_empty())
+        .then(|| format!("These groups reach each other only through {name}: {groups}."))
 }
 
 /// Returns which members may have missed the leave. `own` is from just before it.

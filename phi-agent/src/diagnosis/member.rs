@@ -53,6 +53,7 @@ impl MemberReport {
                 Some((what, advice)) => (vec![what], vec![advice]),
                 None => (why(member, all), to_do(member, all)),
             };
+        why.extend(words::coming_expiry(member, own));
         // A broken link that no finding explains is a problem of its own.
         if let Some(problem) = link(member) {
             why.push(problem.what);

@@ -8,8 +8,8 @@ use phi_node::internal::wire::Refusal;
 use super::host::{majority, not_met_yet, standing};
 use super::problem::{Kind, Problem};
 use super::words::{
-    EXPIRED, FEW, MISSING, accusers, address, advice, bearer, coarse, doubt, few, later, reason,
-    time,
+    EXPIRED, FEW, MISSING, accusers, address, advice, bearer, coarse, coming_expiry, doubt, few,
+    later, reason, time,
 };
 use super::{keys, seeds, setup, size};
 use crate::views::change::{EventName, EventView, WhyView};
@@ -102,7 +102,10 @@ fn missed(
     };
     let (kind, what) = match member.state {
         Liveness::Down if member.expired => (Kind::Down, format!("{what}; {EXPIRED}")),
-        Liveness::Down => (Kind::Down, what),
+        Liveness::Down => match coming_expiry(member, own) {
+            Some(expiry) => (Kind::Down, format!("{what}; {expiry}")),
+            None => (Kind::Down, what),
+        },
         Liveness::Away => (Kind::Missing, MISSING.to_owned()),
         Liveness::Up | Liveness::Suspect | Liveness::Left => (Kind::Suspect, what),
     };
@@ -246,7 +249,22 @@ mod tests {
     use super::*;
     use crate::diagnosis::size::tests::cluster;
 
-    /// Returns the problems of an agent that is cut off, lists `others`, and was refused.
+    #[tokio::test]
+    async fn the_alarm_for_an_agent_whose_host_runs_says_when_its_servers_leave_the_lists() {
+        for (host_answers, is_announced) in [(true, true), (false, false)] {
+            let (mut view, own) = cluster(3).await;
+            let member = &mut view.members[1];
+            member.state = Liveness::Down;
+            member.since = Some("2027-03-10T12:00:00.000Z".to_owned());
+            member.why = WhyView::of(Liveness::Down, None, false);
+            member.why.as_mut().unwrap().host_answers = host_answers;
+            member.addr.set_port(1);
+            let what = &all(&view, &own, &[])[0].what;
+            let day = crate::diagnosis::words::date("2027-03-13T12:00:00.000Z");
+            assert_eq!(what.contains(&format!("it expires on {day}")), is_announced, "{what}");
+        }
+    }
+
     #[tokio::test]
     async fn an_expired_host_is_said_not_to_count_and_can_be_forgotten() {
         let (mut view, own) = cluster(3).await;
@@ -260,6 +278,7 @@ mod tests {
         assert!(problem.advice.contains("`phi forget db3`"), "{problem:?}");
     }
 
+    /// Returns the problems of an agent that is cut off, lists `others`, and was refused.
     async fn problems_after(refusal: Refusal, others: usize) -> Vec<Problem> {
         let (mut view, mut own) = cluster(others).await;
         "cut-off".clone_into(&mut view.standing);

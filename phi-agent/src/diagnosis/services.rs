@@ -114,8 +114,8 @@ pub(crate) fn advice(it: &ServiceView) -> String {
         if service.as_str().starts_with('-') { format!("/{service}") } else { service.to_string() };
     // Next to a standby that has been promoted, a restart makes a second primary.
     let restart = format!("restart it on {member}, unless a standby has replaced it");
-    let is_of_host =
-        it.state == ServiceState::Unknown || it.reason == ServiceReason::HostUnreachable;
+    let is_of_host = it.state == ServiceState::Unknown
+        || matches!(it.reason, ServiceReason::HostUnreachable | ServiceReason::HostExpired);
     match (it.reason, is_of_host) {
         (ServiceReason::Maintenance, _) => {
             format!("to end it, run on {member}: phi beat {name} --back-within 0s")

@@ -48,6 +48,20 @@ pub(crate) const MISSING: &str = "not seen since other hosts restarted, as after
 /// What it means that a member has expired.
 pub(crate) const EXPIRED: &str = "it no longer counts against the majority";
 
+/// Says when a host expires that runs on without its agent, because its servers may still be in use.
+pub(crate) fn coming_expiry(member: &MemberView, own: &SelfView) -> Option<String> {
+    let why = member.why.as_ref()?;
+    let host_runs = why.host_answers || why.reason() == Some(Reason::Refused);
+    // Their servers have left the lists already.
+    let is_ephemeral = member.labels.keys().any(|key| key.as_str() == "phi.ephemeral");
+    let is_short_lived = member.embedded || is_ephemeral;
+    if member.state != Liveness::Down || !host_runs || member.expired || is_short_lived {
+        return None;
+    }
+    let at = date(&later(member.since.as_ref()?, own.forget_after_s?));
+    Some(format!("it expires on {at}, and any servers that it has then leave all lists"))
+}
+
 /// Returns why a member is down, for a person who has never read the documents.
 pub(crate) fn reason(why: &WhyView) -> &str {
     match why.reason() {

@@ -7,6 +7,7 @@ pub(crate) mod filter;
 mod finding_words;
 pub(crate) mod findings;
 pub mod keys;
+mod linked_groups;
 pub(crate) mod outages;
 pub mod own;
 pub mod past;

@@ -10,6 +10,7 @@ use phi_node::internal::proto::Majority;
 use serde::{Deserialize, Serialize};
 
 use super::keys::{KeyView, UnknownKeyView};
+use super::linked_groups;
 use super::terms::{SeedFault, Standing};
 use super::value::{MonoNs, label_table, seconds, wall};
 
@@ -43,6 +44,8 @@ pub struct SelfView {
     pub observers: usize,
     /// The most other members that it keeps.
     pub members_max: usize,
+    /// How long a member is down before it expires (s).
+    pub forget_after_s: Option<f64>,
     /// The model that computes φ: `calibrated` or `normal`.
     pub model: String,
     /// The φ at which silence counts, for a member with the same interval as this agent.
@@ -61,9 +64,12 @@ pub struct SelfView {
     pub majority: MajorityView,
     /// The members from before its start that it has not met since.
     pub not_met: Vec<NotMetView>,
-    /// The members that the rest of the cluster knows only through it. They must leave first.
+    /// The members of all `linked_groups`.
     #[serde(default)]
     pub dependants: Vec<Name>,
+    /// The groups of members that reach each other only through it. All but one must leave first.
+    #[serde(default)]
+    pub linked_groups: Vec<Vec<Name>>,
     /// Whether other hosts can reach it, although datagrams are not authenticated.
     pub insecure_plaintext: bool,
     /// Its process id.
@@ -226,6 +232,7 @@ impl SelfView {
         });
         let not_met =
             node.detail.not_met.iter().cloned().map(|(name, addr)| NotMetView { name, addr });
+        let linked_groups = linked_groups::of(&node.detail.linked_pairs);
         Self {
             as_of_ns: MonoNs(seen.as_of),
             seq: seen.last_event,
@@ -239,6 +246,7 @@ impl SelfView {
             incarnation: identity.incarnation,
             interval_s: seconds(identity.interval.get()),
             observers: node.config.observers.get(),
+            forget_after_s: Some(seconds(node.config.forget_after)),
             members_max: node.config.members_max.get(),
             model: node.config.detection.model().as_str().to_owned(),
             patience_s: seconds(node.config.detection.patience(identity.interval)),
@@ -248,7 +256,8 @@ impl SelfView {
             standing_age_s: seconds(seen.as_of - node.detail.standing_since),
             majority: node.majority.into(),
             not_met: not_met.collect(),
-            dependants: node.detail.dependants.clone(),
+            dependants: linked_groups.concat(),
+            linked_groups,
             insecure_plaintext: !node.local_addr.ip().is_loopback()
                 && node.detail.keys.iter().any(|key| !key.id.is_key()),
             pid: std::process::id(),

@@ -2,11 +2,12 @@
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
+use std::time::Duration;
 
 use phi_core::Timestamp;
 use phi_node::ident::{Incarnation, Name, NodeId};
 use phi_node::internal::driver::{MemberObservation, Observation, Testimony, finite};
-use phi_node::internal::proto::Liveness;
+use phi_node::internal::proto::{Cause, Liveness, START_MAX};
 use serde::{Deserialize, Serialize};
 
 use super::change::WhyView;
@@ -232,7 +233,10 @@ impl MemberView {
         // If a member is away without a word, no host knows when it was lost.
         let is_missing = member.liveness == Liveness::Away && member.cause.is_some();
         let is_known = member.liveness != Liveness::Up && !is_missing;
-        let lasted = is_known.then_some(member.lasted);
+        // Such a member is down only once its time to boot is over, but was lost before that began.
+        let was_missing = member.cause.as_ref().is_some_and(Cause::is_missing);
+        let missing_for = if was_missing { START_MAX } else { Duration::ZERO };
+        let lasted = is_known.then_some(member.lasted.saturating_add(missing_for));
         Self {
             name: member.name.clone(),
             is_self: false,
@@ -249,7 +253,7 @@ impl MemberView {
             }),
             since: lasted.map(|lasted| wall_before(as_of, lasted)),
             state_age_s: lasted.map(seconds),
-            since_is_bound: is_known && member.detail.since_is_bound,
+            since_is_bound: is_known && (was_missing || member.detail.since_is_bound),
             agent_since: member.detail.runs_for.map(|age| wall_before(as_of, age)),
             agent_age_s: member.detail.runs_for.map(seconds),
             incarnation: member.incarnation,
@@ -332,6 +336,33 @@ fn others(own: NodeId, ids: &[NodeId]) -> (Vec<String>, usize) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[tokio::test]
+    async fn a_host_that_was_lost_in_a_power_cut_is_down_since_it_was_missed_or_earlier() {
+        use phi_node::internal::driver::{Agent, Options};
+        use phi_node::internal::wire::{List, Reason, Span};
+
+        let mut options = Options::new("a".parse().unwrap(), "c".parse().unwrap());
+        options.bind = "127.0.0.1:0".parse().unwrap();
+        let agent = Agent::start(options).unwrap();
+        let seen = agent.handle().observe().await.unwrap();
+        let mut member = seen.node.as_member(seen.as_of);
+        (member.liveness, member.lasted) = (Liveness::Down, Duration::from_secs(30));
+        // Only a member that is missing has a time of silence. The other one was away as announced.
+        for (silent, expected) in [(Some(Span::default()), (330.0, true)), (None, (30.0, false))] {
+            member.cause = Some(Cause {
+                subject: member.id,
+                incarnation: member.incarnation,
+                reason: Reason::DidNotReturn,
+                accusers: List::default(),
+                observers: 0,
+                host_answers: false,
+                silent,
+            });
+            let view = MemberView::new(&member, &seen);
+            assert_eq!((view.state_age_s.unwrap(), view.since_is_bound), expected);
+        }
+    }
 
     /// Goal: many members with one name do not make the list of members longer than linear.
     #[test]

@@ -31,14 +31,17 @@ async fn run_with(path: &str, change: fn(&mut Value), words: &str) -> Output {
     output.expect("it runs")
 }
 
+/// Method: the mock has no route for the order to leave, so a command that gives it fails with 404.
 #[tokio::test]
-async fn a_leave_is_refused_while_members_depend_on_the_host() {
-    for words in ["leave", "leave --back-within 5m"] {
-        let add_dependants = |own: &mut Value| own["dependants"] = json!(["app-2", "app-1"]);
-        let output = run_with("/v1/self", add_dependants, words).await;
+async fn a_host_that_links_two_groups_refuses_to_leave_but_may_announce_a_reboot() {
+    for (words, is_refused) in [("leave", true), ("leave --back-within 5m", false)] {
+        let add_groups =
+            |own: &mut Value| own["linked_groups"] = json!([["app-1", "app-2"], ["web"]]);
+        let output = run_with("/v1/self", add_groups, words).await;
         let error = String::from_utf8_lossy(&output.stderr);
-        assert_eq!(output.status.code(), Some(1));
-        assert!(error.contains("db has not left") && error.contains("app-1, app-2"), "{error}");
+        assert!(error.contains("only through db: (app-1, app-2), (web)."), "{error}");
+        assert_eq!(error.contains("db has not left"), is_refused, "{error}");
+        assert_eq!(error.contains("404"), !is_refused, "{error}");
     }
 }
 

@@ -180,10 +180,10 @@ fn a_dead_member_can_be_forgotten() {
     assert_eq!(next().filter(|event| event["event"] == "up").take(2).count(), 2);
     three.child.kill().expect("it runs");
     assert!(next().any(|event| event["event"] == "down" && event["name"] == "three"));
-    let (code, _, why) = outcome(&["forget", "two", "--socket", &socket]);
+    // A name that is refused does not keep the command from the next one.
+    let (code, said, why) = outcome(&["forget", "two", "three", "--socket", &socket]);
     assert!(code == 1 && why.contains("the member is there"), "{code} {why}");
-    let (code, said, why) = outcome(&["forget", "three", "--socket", &socket]);
-    assert!(code == 0 && said.contains("three"), "{code} {said} {why}");
+    assert!(said.contains("Removed three"), "{said}");
     assert!(said.contains(&format!("{seed} is still a seed here")), "{said}");
     assert!(next().any(|event| event["event"] == "forgotten" && event["name"] == "three"));
     let (code, _, why) = outcome(&["forget", "three", "--socket", &socket]);

@@ -59,7 +59,7 @@ def containers_behind_a_host(program: Path) -> Figures:
             "unlisted_at_home": (inner_addresses_at(home) != 2 * 6, 0),
         }
         answer = home.output("phi leave; echo status=$?")
-        is_refused = "status=1" in answer and "n102, n103." in answer
+        is_refused = "status=1" in answer and "(n102, n103), (n2, n3)." in answer
         if is_refused:
             for member in members:
                 member.output("phi leave")

@@ -53,6 +53,7 @@ from servers import real_servers, slow_restart
 from services import speed, starved, traffic
 from testbed import Figures
 from turnover import TURNOVER
+from untidy import UNTIDY
 from workers import WORKERS
 
 SERVICES = (speed, traffic, starved, declared, real_servers, slow_restart, *ADDRESSES, *CONTAINERS)
@@ -62,7 +63,7 @@ GUIDES = (*ORDINARY, *HISTORY, *MAJORITY, *TURNOVER, *CONFIRMATION, *NAT, *BOOTS
 RECIPES = (keepalived, dnsmasq, *HAPROXY, *ALERTS, *ALERT_FAULTS)
 GROUPS = {
     "services": (*SERVICES, *FAILOVER, *PLANNED),
-    "guides": (*GUIDES, *PARTIAL, *INNER, *JOBS, *OUTAGES, ansible_playbook),
+    "guides": (*GUIDES, *PARTIAL, *INNER, *UNTIDY, *JOBS, *OUTAGES, ansible_playbook),
     "tenure": WORKERS,
     "findings": (*GRAY, repeated_blackouts),
     "recipes": RECIPES,

@@ -359,11 +359,11 @@ impl Runner {
                     standing_since,
                     stale: self.engine.readiness(now).for_lists().err(),
                     not_met: node.not_met().map(|it| (it.name.clone(), it.addr)).collect(),
-                    dependants: node
-                        .dependants()
-                        .iter()
-                        .map(|member| member.name.clone())
-                        .collect(),
+                    linked_pairs: Vec::from_iter(
+                        node.linked_pairs()
+                            .into_iter()
+                            .map(|(member, other)| (member.name.clone(), other.name.clone())),
+                    ),
                     refusals: node.refusals().collect(),
                     seeds: self.outputs.seeds.all(),
                     keys: KeyObservation::all(node, now),

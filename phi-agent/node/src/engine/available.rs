@@ -153,6 +153,9 @@ fn exclusion(candidate: &Candidate<'_, Item<'_>>, query: &Query) -> Exclusion {
 }
 
 #[cfg(test)]
+mod fleet_tests;
+
+#[cfg(test)]
 mod tests {
     use std::collections::BTreeSet;
 

@@ -188,7 +188,10 @@ impl Flaps {
             // Until it is up again, a failed check or a closed port is part of the plan.
             self.services.entry(key).or_default().set_failing(true);
         } else if (service.failed || service.is_alarm())
-            && service.reason != ServiceReason::HostUnreachable
+            && !matches!(
+                service.reason,
+                ServiceReason::HostUnreachable | ServiceReason::HostExpired
+            )
         {
             self.services.entry(key).or_default().add(service.failed, now);
         }

@@ -175,8 +175,8 @@ pub(crate) mod internal {
         EventDetail, Fault, ForgetError, Heard, InternalInput, InternalOutput, LISTENED_MAX,
         Memory, REMEMBERED_MAX, SEEDS_MAX, SeedState,
     };
-    pub use super::membership::Setup;
     pub use super::membership::forget::EXPIRED_MAX;
+    pub use super::membership::{START_MAX, Setup};
     #[cfg(feature = "sim")]
     pub use super::mocks::{Mocks, Transmit};
     pub use super::node::{CONFIRMATION_WAIT, NodeControl};

@@ -49,7 +49,7 @@ pub(crate) enum Extension<'a> {
     Introduction { incarnation: Incarnation, joiner: SocketAddr },
     /// A note about the address of the sender or the receiver.
     Address { incarnation: Incarnation, note: AddressNote },
-    /// The sender offers to exchange records.
+    /// Version 0.15.0 asks for the digest of the records like this, before any other packet.
     Offer,
 }
 
@@ -216,11 +216,6 @@ pub(crate) fn address(note: AddressNote, incarnation: Incarnation) -> Message {
     query(ADDRESS_SUBJECT, incarnation, &tagged(ADDRESS_TAG, &note))
 }
 
-/// Encodes an [`Extension::Offer`] for the member `to`.
-pub(crate) fn offer(to: NodeId, incarnation: Incarnation) -> Message {
-    query(to, incarnation, OFFER_TAG)
-}
-
 /// Returns a Query whose padding starts with `content`.
 fn query(subject: NodeId, incarnation: Incarnation, content: &[u8]) -> Message {
     debug_assert!(content.len() <= Query::PADDING);
@@ -276,9 +271,9 @@ mod tests {
 
     /// Method: the heartbeat was captured in a cluster that had 14 members.
     #[test]
-    fn a_proof_of_dc40637_is_understood() {
+    fn a_proof_of_b7207db_is_understood() {
         let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
-        let line = include_str!("../../../tests/released/dc40637/proof.txt").trim();
+        let line = include_str!("../../../tests/released/b7207db/proof.txt").trim();
         let bytes: Vec<u8> = line.as_bytes().chunks(2).map(byte).collect();
         let message = crate::wire::Datagram::decode(&bytes).unwrap().message;
         let Message::Heartbeat(heartbeat) = message else { panic!("{message:?}") };
@@ -288,9 +283,8 @@ mod tests {
     }
 
     #[test]
-    fn the_format_of_an_offer_is_stable() {
-        let message = offer(PEER, FIRST);
-        assert!(as_query(&message).padding.starts_with(b"records\0"));
+    fn an_offer_is_understood() {
+        let message = query(PEER, FIRST, b"records");
         assert_eq!(Extension::decode(&message), Some(Extension::Offer));
     }
 }

@@ -77,6 +77,8 @@ pub enum ServiceReason {
     PortClosed,
     /// Its agent has restarted without knowing when its next heartbeat is due.
     DeadlineLost,
+    /// Its agent has been down for so long that its host has expired. The service may still run.
+    HostExpired,
     /// The local agent has no current record that it understands.
     #[serde(other)]
     Outdated = 16,
@@ -244,6 +246,7 @@ impl ServiceReason {
             Self::Silent => "its heartbeats stopped",
             Self::AgentRestarted => "its agent has restarted, and waits for a heartbeat",
             Self::HostUnreachable => "its host does not answer any more",
+            Self::HostExpired => "its host has expired, so phi no longer checks or lists it",
             Self::AgentAbsent => "its agent is absent, but its host may still work",
             Self::AgentLeft => "its agent has left the cluster",
             Self::Suspect => "its agent is suspect",
@@ -302,6 +305,7 @@ impl ServiceReason {
             | Self::Silent
             | Self::Overdue
             | Self::PortClosed
+            | Self::HostExpired
             | Self::HostUnreachable => ServiceState::Down,
             Self::Starting
             | Self::AgentRestarted

@@ -161,10 +161,11 @@ class View:
             if victim["problem"] in (*MEMBER_KINDS, "service-down")
         ]
         since, advice = problem["since"], problem["advice"]
+        bound = " or earlier" if problem.get("since_is_bound") else ""
         lines = {
             "Reason": problem["what"],
             "Affected": few(down),
-            "Since": since and f"{since[:10]} {since[11:19]} UTC",
+            "Since": since and f"{since[:10]} {since[11:19]} UTC{bound}",
             # In a terminal, another problem follows with the advice.
             "What to do": f"run `phi` on {self.name}" if advice == "see below" else advice,
             "Reported by": self.name,

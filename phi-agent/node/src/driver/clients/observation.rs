@@ -78,8 +78,8 @@ pub struct SelfDetail {
     pub stale: Option<Stale>,
     /// The members from before its start that it has not met since, each with its address.
     pub not_met: Vec<(Name, SocketAddr)>,
-    /// The members that the rest of the cluster knows only through it.
-    pub dependants: Vec<Name>,
+    /// The pairs of members in which the first reaches the second only through it.
+    pub linked_pairs: Vec<(Name, Name)>,
     /// The agents that refuse this one, each with its reason.
     pub refusals: Vec<(SocketAddr, Refusal)>,
     /// The seeds from its settings.

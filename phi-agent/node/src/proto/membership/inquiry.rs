@@ -41,8 +41,8 @@ impl Inquiries {
         self.by_subject.len() < INQUIRIES_MAX
     }
 
-    pub(super) fn contains(&self, id: NodeId) -> bool {
-        self.by_subject.contains_key(&id)
+    pub(super) fn get_mut(&mut self, id: NodeId) -> Option<&mut Inquiry> {
+        self.by_subject.get_mut(&id)
     }
 
     pub(super) fn subjects(&self) -> impl Iterator<Item = NodeId> {

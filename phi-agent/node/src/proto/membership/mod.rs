@@ -21,10 +21,10 @@ mod sources;
 mod tally;
 pub(crate) mod verify;
 
-pub use absence::Setup;
 #[cfg(feature = "sim")]
 pub(crate) use absence::TOMBSTONES_KEPT;
 pub(crate) use absence::{FORGET_EPHEMERAL, Inventories, Inventory};
+pub use absence::{START_MAX, Setup};
 pub(crate) use commit::Membership;
 
 #[cfg(test)]

@@ -92,10 +92,6 @@ impl Mocks {
             }),
             Message::Relay(relay) => self.vouch(relay.subject)?,
             Message::Pull(pull) => return self.on_pull(index, &pull.table, now),
-            Message::Query(query) if Extension::in_query(&query) == Some(Extension::Offer) => {
-                self.send_records(index, &self.records.summary());
-                return Some(());
-            }
             Message::Query(query) => report(&query, mock.addr),
             // The mocks know all that there is to know, and the agent stays until it is killed.
             Message::Gossip(_)

@@ -1,13 +1,11 @@
-//! The members that the rest of the cluster knows only through this node.
+//! Groups of members that reach each other only through this node, as when `web1` links its
+//! containers with the other hosts.
 //!
-//! They must leave before it does, or no other member hears of that, and all keep counting them.
-//! This node has met both groups, so it learns of the gap only from the records of the others.
-
-use std::cmp::Reverse;
+//! One group must leave before `web1` does, or both keep counting each other. `web1` has met both
+//! groups, so it learns of the gap only from their records, and cannot tell which one is to stay.
 
 use super::Node;
 use crate::proto::send::storm;
-use crate::proto::state::Liveness;
 use crate::proto::table::Member;
 use crate::wire::List;
 
@@ -18,25 +16,25 @@ const LOOK_BEATS: u64 = 5;
 const LOOKED_AT_PER_BEAT: u64 = 100;
 
 impl Node {
-    /// Returns the running members that only this node connects with the rest of the cluster.
-    pub(crate) fn dependants(&self) -> Vec<&Member> {
-        // Each group knows the other only through this node, so one member must stand for the rest.
-        let outwardness = |member: &&Member| {
-            let addr = member.path.source;
-            let is_seed = self.net.contacts().is_seed(addr);
-            let is_lasting = !member.labels.is_ephemeral();
-            let age = member.runs_for(self.net.cx.now);
-            (!addr.ip().is_loopback(), is_seed, is_lasting, age, Reverse(member.since))
+    /// Returns each pair of running members in which the first counts the second, but reaches it
+    /// only through this node, which has met both. There are none if it can leave without harm.
+    pub(crate) fn linked_pairs(&self) -> Vec<(&Member, &Member)> {
+        let names = |member: &Member| {
+            let record = self.records().current(member.id);
+            record.map_or(&[][..], |record| record.single_source.as_slice())
         };
-        let records = self.records();
-        let outsider = self.members.met().max_by_key(outwardness);
-        let record = outsider.and_then(|outsider| records.current(outsider.id));
-        let ids = record.map_or(&[][..], |record| record.single_source.as_slice());
-        let named = ids.iter().filter_map(|id| self.members.get(*id));
-        // The source of a member that this node has not met is another host.
-        named
-            .filter(|member| member.is_established() && member.state.liveness == Liveness::Up)
-            .collect()
+        let linked = |id| self.members.get(id).filter(|member| member.is_established());
+        let mut pairs = Vec::new();
+        for member in self.members.met() {
+            let named = names(member).iter().copied().filter_map(linked);
+            pairs.extend(named.filter(|to| self.members.is_up(to.id)).map(|to| (member, to)));
+        }
+        // A single container names all other hosts, but they do not count it, and lose nothing. A
+        // program on loopback trusts the addresses of its host, and so names no member in turn.
+        let do_both_count = |(member, other): &(&Member, &Member)| {
+            names(other).contains(&member.id) || other.path.source.ip().is_loopback()
+        };
+        if pairs.iter().any(do_both_count) { pairs } else { Vec::new() }
     }
 
     /// Names the members that rest on one source in the record of this node.

@@ -14,6 +14,7 @@ use crate::proto::session::handshake;
 use crate::proto::session::sealing::{self, Body, Opened};
 use crate::proto::stats::DropReason;
 use crate::wire::extension::Extension;
+use crate::wire::record::Packet;
 use crate::wire::{Message, Refusal};
 
 impl Node {
@@ -94,7 +95,10 @@ impl Node {
                 hearing::hear(from, incarnation, true, members, net)?;
                 sessions.translations.on_note(from.id, note, members, net);
             }
-            (Some(from), Extension::Offer) => layers.records.on_offer(from.id, members, net),
+            (Some(from), Extension::Offer) => {
+                let question = Packet { asks: true, ..Packet::default() };
+                layers.records.on_packet(from.id, &question, members, net)?;
+            }
         }
         Ok(())
     }

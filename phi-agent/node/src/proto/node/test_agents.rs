@@ -41,6 +41,7 @@ impl Net {
         let (memory, setup) = self.disks.get(&number).cloned().unzip();
         node.set_seed_names(seeds.iter().map(SocketAddr::to_string).collect());
         node.set_earlier_setup(setup);
+        node.set_boot(self.boot);
         self.spawn(number, node, Process::default());
         self.handle(number, Input::Keys(keys));
         self.handle(

@@ -15,7 +15,7 @@ pub(crate) struct Claims {
     /// Whether two members have said the same about its process.
     pub(crate) is_confirmed: bool,
     /// Whether its address was taken from a source that may be the only one to reach it. Only a
-    /// handshake ends that, or a second source for a later process.
+    /// handshake or a second source ends that.
     pub(crate) is_addr_unconfirmed: bool,
     /// Whether this node has ever listed it as up or suspect, or remembers it from its disk.
     pub(crate) exists: bool,

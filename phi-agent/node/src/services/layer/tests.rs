@@ -28,7 +28,7 @@ impl Reader {
         self.tracker.at(node, now)
     }
 
-    fn verdict(
+    pub(crate) fn verdict(
         &self,
         who: Option<&Who>,
         question: Question,

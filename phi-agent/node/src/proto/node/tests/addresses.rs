@@ -181,7 +181,6 @@ fn a_busy_seed_is_rarely_asked_for_its_address() {
     net.start(1, config(1, 1), &[]);
     net.start(2, config(2, 1), &[addr(1)]);
     net.run(9 * SECOND);
-    // An offer of records travels as a query too.
     let sent = net.transmissions.iter().filter_map(|(_, _, bytes)| Datagram::decode(bytes).ok());
     let asks =
         |it: &Datagram| matches!(Extension::decode(&it.message), Some(Extension::Address { .. }));

@@ -18,7 +18,7 @@ fn usual(number: u16, start: u64) -> Config {
     Config { safeguards, forget_after: FORGET_AFTER, ..config(number, start) }
 }
 
-/// The same time, as an operator's own. Version 0.14.0 always acts like this.
+/// The same time, as an operator's own.
 fn shortened(number: u16, start: u64) -> Config {
     Config { forget_after: FORGET_AFTER, ..config(number, start) }
 }

@@ -1,5 +1,6 @@
 //! Goal: members that reach only one host give no second majority, and a liar can add few.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -15,6 +16,8 @@ const SECOND: Duration = Duration::from_secs(1);
 const FIRST_APP: u16 = 11;
 
 const TWO_EACH: [u16; 6] = [1, 1, 2, 2, 3, 3];
+
+const BOTH_GROUPS: [&str; 4] = ["n11", "n12", "n2", "n3"];
 
 struct Site {
     net: Net,
@@ -100,8 +103,10 @@ impl Site {
         unrouted.map(|member| member.name.as_str()).collect()
     }
 
-    fn dependants(&self, host: u16) -> Vec<&str> {
-        self.net.node(host).dependants().into_iter().map(|member| member.name.as_str()).collect()
+    /// Returns the members that some other member reaches only through `host`.
+    fn linked_by(&self, host: u16) -> Vec<&str> {
+        let pairs = self.net.node(host).linked_pairs().into_iter();
+        Vec::from_iter(pairs.map(|(_, member)| member.name.as_str()).collect::<BTreeSet<_>>())
     }
 
     /// Starts one member that talks to the first host at `gateway`, and is seen at `own`.
@@ -341,40 +346,68 @@ fn the_inner_address_of_a_host_reaches_no_other_host() {
 }
 
 #[test]
-fn a_host_knows_the_members_that_must_leave_before_it() {
+fn a_host_knows_the_groups_that_only_it_links() {
     let mut site = Site::new(3, &[1, 1]);
-    assert_eq!(site.dependants(1), ["n11", "n12"]);
+    assert_eq!(site.linked_by(1), BOTH_GROUPS);
     for other in [2, 3, FIRST_APP] {
-        assert_eq!(site.dependants(other), [""; 0], "n{other} is the link for no member");
+        assert_eq!(site.linked_by(other), [""; 0], "n{other} is the link for no member");
     }
     site.net.upgrade(1, 2 * SECOND, &[addr(2)]);
     site.net.run(10 * SECOND);
-    assert_eq!(site.dependants(1), ["n11", "n12"], "after a restart");
+    assert_eq!(site.linked_by(1), BOTH_GROUPS, "after a restart");
 
     site.deploy(FIRST_APP, &[]);
-    assert_eq!(site.dependants(1), [""; 0]);
+    assert_eq!(site.linked_by(1), [""; 0]);
     site.net.leave(1);
     site.net.run(15 * SECOND);
     assert_eq!([site.net.counted(2), site.net.counted(3)], [(2, 2); 2]);
 }
 
 #[test]
-fn seeds_behind_a_host_are_its_dependants_once_the_join_storm_is_over() {
+fn seeds_behind_a_host_are_named_once_the_join_storm_is_over() {
     let mut site = Site::new(3, &[1, 1]);
-    // Without a seed, it would take the oldest member for the rest of the cluster.
-    site.net.upgrade(1, 2 * SECOND, &[addr(2)]);
-    site.net.run(15 * SECOND);
     for host in [2, 3] {
         site.net.upgrade(host, 2 * SECOND, &[addr(1), addr(FIRST_APP), addr(FIRST_APP + 1)]);
         site.net.run(15 * SECOND);
     }
-    assert_eq!(site.dependants(1), ["n11", "n12"]);
+    assert_eq!(site.linked_by(1), BOTH_GROUPS);
     assert_eq!(site.cut_off_first(), [true, false]);
 }
 
 #[test]
 fn a_member_that_the_others_do_not_count_need_not_leave_first() {
-    assert_eq!(Site::new(3, &[1]).dependants(1), [""; 0]);
+    assert_eq!(Site::new(3, &[1]).linked_by(1), [""; 0]);
+}
+
+#[test]
+fn both_groups_are_named_if_the_containers_are_older_than_the_other_agents() {
+    let mut site = Site::new(3, &[1, 1]);
+    for host in [2, 3] {
+        site.net.upgrade(host, 2 * SECOND, &[addr(1)]);
+        site.net.run(15 * SECOND);
+    }
+    assert_eq!(site.linked_by(1), BOTH_GROUPS);
+}
+
+#[test]
+fn a_program_on_loopback_that_the_only_other_host_counts_must_leave_first() {
+    let mut site = Site::of_hosts(2);
+    site.start_inner("127.0.0.1:16180".parse().unwrap(), "127.0.0.1:7001".parse().unwrap());
+    assert_eq!((site.net.counted(2), site.linked_by(1)), ((3, 3), vec!["n11"]));
+}
+
+#[test]
+fn one_blocked_link_and_a_restart_keep_no_host_from_leaving() {
+    let mut site = Site::of_hosts(5);
+    site.net.partition(&[1], &[6], true);
+    site.net.start(6, config(6, 1), &[addr(2)]);
+    site.net.run(30 * SECOND);
+    site.net.upgrade(6, 2 * SECOND, &[addr(2)]);
+    site.net.run(30 * SECOND);
+    assert_eq!(site.unrouted(1), [""; 0]);
+    for host in 1..=6 {
+        assert_eq!(site.linked_by(host), [""; 0], "n{host}");
+    }
 }
 
 /// Lets host 1 tell host `to` of twelve invented members, from the number `first` on.

@@ -139,7 +139,7 @@ fn long_hosts_that_shut_down_leave_the_list_without_a_majority_and_have_not_fail
         let node = site.world.process(HostId::new(site.client())).unwrap().node();
         for member in node.members() {
             let results = crate::proto::CheckResults::of(member, node.records());
-            assert!(!results.is_lost(None) && !results.is_unreachable(None));
+            assert!(!results.is_lost(None) && !results.is_unreachable());
         }
     });
 }

@@ -372,3 +372,19 @@ fn only_an_alarm_in_a_record_from_after_the_last_success_overrules_the_disk() {
         host.beat(run(3, Ended, SUCCESS)).is(Alive, false);
     }
 }
+
+/// Method: the snapshot is from start 3, so the success gets a lower version than the alarm.
+#[test]
+fn a_success_after_a_restored_snapshot_stands_against_the_alarm_of_a_later_start() {
+    use crate::ident::Incarnation;
+
+    let version = |start| Version { incarnation: Incarnation::of_start(start), counter: 1 };
+    let mut failing = Host::default();
+    failing.job(DAY, 5).beat(run(1, Exited, ProgramEnd::Status(1)));
+    let alarm = LastRecord { version: version(6), ..failing.record() };
+    let mut host = Host::default();
+    host.job(DAY, 5).reboot(60).job(DAY, 5);
+    host.beat(run(2, Ended, SUCCESS)).registry.date_results(|| version(4));
+    host.remind(&alarm, 0).is(Alive, false);
+    assert_ne!(host.last_success(), LastSuccess::Unknown);
+}
