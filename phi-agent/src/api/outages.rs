@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use super::json::Json;
 use super::problem::Problem;
-use crate::outages::Record;
+use crate::outages::{Question, Record, ReplayError};
 use crate::views::outages::OutagesView;
 use crate::views::period::{Period, wall_now};
 
@@ -18,6 +18,8 @@ pub(super) struct OutagesQuery {
     who: Option<String>,
     since: Option<String>,
     until: Option<String>,
+    search: String,
+    timeline: bool,
 }
 
 pub(super) async fn get(
@@ -25,19 +27,25 @@ pub(super) async fn get(
     Extension(record): Extension<Record>,
     query: Result<Query<OutagesQuery>, QueryRejection>,
 ) -> Result<Json<OutagesView>, Problem> {
-    let Query(OutagesQuery { who, since, until }) = query?;
+    let Query(OutagesQuery { who, since, until, search, timeline }) = query?;
     let (who, since, until) = (parse("who", who)?, parse("since", since)?, parse("until", until)?);
     let period = Period::new(since, until, wall_now(), &TimeZone::system());
     let period = period.map_err(Problem::BadQuery)?;
     let name = agent.observe_self().await?.node.config.identity.name;
-    let answer = record.report(name, who, period).await;
-    answer.map(Json).map_err(|error| Problem::Unreadable(error.to_string()))
+    let is_within_record = since.is_none() || timeline;
+    let question = Question { who, period, is_within_record, search, with_timelines: timeline };
+    record.answer(name, question).await.map(Json).map_err(|error| match error {
+        ReplayError::Unreadable(_) => Problem::Unreadable(error.to_string()),
+        ReplayError::TooManySubjects => Problem::BadQuery(error.to_string()),
+    })
 }
 
 fn parse<T: std::str::FromStr<Err = String>>(
     name: &str,
     text: Option<String>,
 ) -> Result<Option<T>, Problem> {
-    let parsed = text.map(|text| text.parse()).transpose();
-    parsed.map_err(|error| Problem::BadQuery(format!("{name}: {error}")))
+    let Some(text) = text else { return Ok(None) };
+    // A query turns the plus of an offset into a space.
+    let hint = if text.contains(' ') { "; write + as %2B" } else { "" };
+    text.parse().map(Some).map_err(|error| Problem::BadQuery(format!("{name}: {error}{hint}")))
 }

@@ -1,5 +1,7 @@
 //! The client's side of the routes for services, verdicts, findings and outages.
 
+use std::time::Duration;
+
 use hyper::Request;
 use hyper::http::request::Builder;
 use phi_node::ident::Name;
@@ -8,11 +10,10 @@ use phi_node::internal::services::verdict::{Question, Who};
 use serde::de::{DeserializeOwned, IgnoredAny};
 
 use super::ask_error::AskError;
-use super::client::{ApiClient, Lines};
+use super::client::{ApiClient, Lines, escape};
 use crate::views::available::AvailableView;
 use crate::views::findings::{FindingsView, LinksView};
-use crate::views::outages::OutagesView;
-use crate::views::period::Period;
+use crate::views::outages::{OutagesView, WallTime};
 use crate::views::services::{BeatAnswer, BeatRequest, ServicesView, VerdictView};
 
 impl ApiClient {
@@ -34,14 +35,26 @@ impl ApiClient {
         self.get(&format!("/v1/findings?history={history}")).await
     }
 
+    /// Without `since`, the period is a day, or begins with the record.
     pub(crate) async fn outages(
         &self,
         who: Option<&Who>,
-        period: Period,
+        since: Option<WallTime>,
+        until: WallTime,
     ) -> Result<OutagesView, AskError> {
-        let (since, until) = (String::from(period.since), String::from(period.until));
+        let since = since.map_or_default(|since| format!("&since={}", String::from(since)));
         let who = who.map_or_default(|who| format!("&who={who}"));
-        self.get(&format!("/v1/outages?since={since}&until={until}{who}")).await
+        self.get(&format!("/v1/outages?until={}{since}{who}", String::from(until))).await
+    }
+
+    /// Returns the worst figures that match `search` in the last `length`, each with its timeline.
+    pub(crate) async fn timelines(
+        &self,
+        length: Duration,
+        search: &str,
+    ) -> Result<OutagesView, AskError> {
+        let (seconds, search) = (length.as_secs(), escape(search));
+        self.get(&format!("/v1/outages?since={seconds}s&timeline=true&search={search}")).await
     }
 
     pub(crate) async fn links(&self) -> Result<LinksView, AskError> {

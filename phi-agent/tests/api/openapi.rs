@@ -140,6 +140,7 @@ async fn answers_match_the_document() {
     assert_eq!((&down["name"], &down["reason"]), (&"late".into(), &"did-not-return".into()));
     check("Problem", &one(socket, "/v1/history?since=soon").await);
     check("Outages", &one(socket, "/v1/outages?who=late&since=30d").await);
+    check("Outages", &one(socket, "/v1/outages?timeline=true&search=e").await);
     check("Problem", &one(socket, "/v1/outages?until=soon").await);
 
     for status in [one(socket, "/v1/status").await, program(socket, &["status", "--json"]).await] {

@@ -41,6 +41,7 @@ fn an_outage_outlasts_a_kill_and_the_time_between_is_unseen() {
     assert_eq!(after["outages"].as_array().map(Vec::len), Some(1), "{after}");
     assert_eq!(after["outages"][0]["from"], before["from"]);
     assert_eq!(after["unseen"][1]["reason"], "agent-lost", "{after}");
+    assert!(after["summary"][1]["unknown_s"].as_f64() > Some(0.0), "{after}");
     let (_, text, _) = ask(&agent, "outages /job --since 5m");
     for words in ["db/job", "exited with status 1", "Another host may know more"] {
         assert!(text.contains(words), "{text}");
@@ -55,6 +56,7 @@ fn a_wrong_name_or_time_is_an_error() {
         ("outages /jbo", 1),
         ("outages --since 1h --until 2h", 1),
         ("outages --since soon", 2),
+        ("outages --since 02:00+05:30", 2),
         ("outages db --until 1h", 0),
         ("events --since 00:00", 0),
     ] {
@@ -74,4 +76,51 @@ fn a_record_that_cannot_be_written_or_read_is_a_note_and_no_problem() {
         assert_eq!(ask(&agent, "status").0, 0);
         assert!(record(&agent)["gap"].is_string());
     }
+}
+
+#[test]
+fn a_job_with_a_grace_period_is_not_out_between_its_runs_but_a_stopped_service_is() {
+    let agent = with_failed_job(tempfile::tempdir().expect("a directory"));
+    assert_eq!(ask(&agent, "beat cron --every 1h --grace 1h -- true").0, 0);
+    assert_eq!(ask(&agent, "beat worker -- true").0, 0);
+    let figure = |name: &str| {
+        let record = record(&agent);
+        let mut summary = record["summary"].as_array().expect("a list").iter();
+        summary.find(|figure| figure["service"] == name).cloned().unwrap_or_default()
+    };
+    wait_for("the stop counts", || figure("worker")["ended_s"].as_f64() > Some(0.0));
+    wait_for("it is a job", || figure("cron")["job"] == true);
+    assert_eq!(figure("cron")["count"], 0);
+}
+
+#[test]
+fn text_from_the_file_is_escaped_and_a_date_of_another_year_names_it() {
+    let dir = tempfile::tempdir().expect("a directory");
+    let lines = [
+        r#"{"at":"2020-01-08T12:00:00Z","sight":"all","own":"db"}"#,
+        r#"{"at":"2020-01-08T12:00:00Z","host":"web","state":"down","why":"a\u001b[2J\nb"}"#,
+        r#"{"at":"2020-01-08T12:01:00Z","sight":"agent-stopped"}"#,
+    ];
+    fs::write(dir.path().join("outages.jsonl"), lines.join("\n")).expect("writable");
+    let agent = with_failed_job(dir);
+    let (_, text, _) = ask(&agent, "outages web --since 2020-01-01");
+    assert!(text.contains(r"a\u{1b}[2J\nb") && text.contains(" 2020 "), "{text}");
+}
+
+#[test]
+fn a_file_that_is_deleted_while_the_agent_runs_loses_no_subject() {
+    let mut agent = with_failed_job(tempfile::tempdir().expect("a directory"));
+    send(&agent.child, Signal::SIGTERM);
+    agent.child.wait().expect("it ends");
+    let dir = std::mem::replace(&mut agent.dir, tempfile::tempdir().expect("a directory"));
+    let (file, open) = (dir.path().join("outages.jsonl"), dir.path().join("outages-open.jsonl"));
+    let agent = Running::start_in(dir, "db", &[]);
+    let has_saved = || fs::read_to_string(&open).is_ok_and(|text| text.contains("agent-lost"));
+    wait_for("the new process has saved", has_saved);
+    fs::remove_file(file).expect("it exists");
+    assert_eq!(ask(&agent, "beat other -- false").0, 1);
+    wait_for("the old outage is listed again", || {
+        let outages = record(&agent)["outages"].to_string();
+        outages.contains("\"job\"") && outages.contains("\"other\"")
+    });
 }

@@ -13,7 +13,8 @@ from datetime import datetime
 from pathlib import Path
 from typing import Any
 
-from testbed import Agent, Figures, Host, Testbed, loopback, testbed, until
+from availability import random_night
+from testbed import Figures, Host, Testbed, loopback, testbed, until
 
 SLACK_S = 5
 # An agent counts this long after its start as unseen.
@@ -74,9 +75,9 @@ def mistakes(host: Host, outages: list[Outage]) -> list[str]:
         if not is_listed and (rows or not is_unseen(outage, answer["unseen"])):
             found.append(f"{host.name} has {rows} for {outage}")
     for row in answer["outages"]:
-        if row["host"] == host.name and row["reason"] == "maintenance":
-            del row["service"]  # a host sees only the end of its own reboot, in its services
-        if not any(is_about(row, outage) for outage in outages):
+        # A service has its own row if it is back much later than its host, or on the own host.
+        of_host = {key: value for key, value in row.items() if key != "service"}
+        if not any(is_about(row, outage) or is_about(of_host, outage) for outage in outages):
             found.append(f"{host.name} has invented {row}")
     return found
 
@@ -142,12 +143,11 @@ class Night:
             outage.end = time.time()
 
     def restart_agents(self, hosts: list[Host]) -> None:
+        """That is no outage."""
         for host in hosts:
-            outage = self.begin(host.name, is_planned=True)
             host.stop(signal.SIGTERM)
             host.start_agent()
             until(lambda host=host: host.present() == len(hosts), f"{host.name} is back")
-            outage.end = time.time()
             time.sleep(3)
 
     def cut_power(self, lost: Host, survivors: list[Host]) -> None:
@@ -247,29 +247,26 @@ def dates_after_stall_and_power_cut(program: Path) -> Figures:
 
 
 def outages_after_rollback(program: Path) -> Figures:
-    def record(agent: Agent) -> Any:
-        return agent.ask("GET /v1/outages")
-
+    """Each version records one outage. All stay, and the time of the release is not seen as up."""
     with loopback(1) as [agent]:
-        agent.join(program)
-        for command in ("false", "true"):
-            beat = [str(program), "beat", "job", "--every=1h", "--grace=1h", "--", command]
-            subprocess.run(beat, env=agent.env, check=False)
-            time.sleep(SETTLING_S)
-        before = record(agent)["outages"]
-        assert len(before) == 1, before
-        agent.stop(signal.SIGTERM)
-        agent.join(os.environ["PHI_OLD"])
-        rollback = Outage("", time.time())
-        time.sleep(4 * SLACK_S)
-        rollback.end = time.time()
-        agent.stop(signal.SIGTERM)
-        agent.join(program)
-        after = record(agent)
+        programs = [os.environ["PHI_OLD"], str(program)] * 2
+        released_s = 0.0
+        for phi in programs:
+            agent.join(phi)
+            started = time.time()
+            for command in ("false", "true"):
+                beat = [phi, "beat", "job", "--every=1h", "--grace=1h", "--", command]
+                subprocess.run(beat, env=agent.env, check=False)
+                time.sleep(SETTLING_S)
+            answer = agent.ask("GET /v1/outages?who=/job&since=10m")
+            agent.stop(signal.SIGTERM)
+            released_s += time.time() - started - SETTLING_S if phi != str(program) else 0
+        [figure] = answer["summary"]
         return {
-            "changed_rows": (int(after["outages"] != before), 0),
-            "rollback_counts_as_seen": (int(not is_unseen(rollback, after["unseen"])), 0),
+            "lost_outages": (abs(len(programs) - figure["count"]), 0),
+            "error_s": (abs(len(programs) * SETTLING_S - figure["unplanned_s"]), SLACK_S),
+            "released_time_counts_as_seen": (int(figure["unknown_s"] < released_s), 0),
         }
 
 
-OUTAGES = (post_mortem, dates_after_stall_and_power_cut, outages_after_rollback)
+OUTAGES = (post_mortem, random_night, dates_after_stall_and_power_cut, outages_after_rollback)

@@ -62,7 +62,7 @@ function content(state) {
   if (route.view === "timeline") return timelineView(state, route);
   if (route.view === "services") return servicesView(state, route);
   if (route.view === "links") return linksView(state, route);
-  if (route.view === "outages") return outagesView(route);
+  if (route.view === "outages") return outagesView(route, render);
   const tile = chosen();
   if (tile) {
     const detail = detailOf(tile);

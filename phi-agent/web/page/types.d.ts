@@ -137,23 +137,36 @@ interface Process {
   state: "running" | "paused" | "killed";
 }
 
-/** A row of the record of outages, and its place on the bars, from 0 to 1. */
-interface Piece extends Record<"who" | "from" | "until" | "length" | "why" | "kind", string> {
-  bars: string[];
-  begin: number;
-  end: number;
+/** A row of the record of outages. */
+type RowWords = Record<"who" | "from" | "until" | "length" | "why", string>;
+
+interface RowList {
+  rows: RowWords[];
+  note: string | null;
+}
+
+/** Steps of a bar that look alike, with the height of each kind of time, from 0 to 100. */
+interface Run {
+  steps: number;
+  heights: number[];
+}
+
+interface Bar extends Record<"who" | "share", string> {
+  sums: string[];
+  runs: Run[];
 }
 
 interface Picture {
   axis: string[];
-  bars: { who: string; sums: string; unplanned_s: number }[];
-  rows: Piece[];
-  complete_from: number;
+  services: Bar[];
+  parts: Bar[];
+  more: number;
+  unseen: RowWords[];
   notes: string[];
 }
 
 /** What a tab shows. It is the fragment of the address. */
-type Route = Partial<Record<"view" | "member" | "group" | "q" | "days", string>>;
+type Route = Partial<Record<"view" | "member" | "group" | "q" | "hours", string>>;
 
 type Props = Record<string, string | number | boolean | undefined | ((event: Event) => void)>;
 type Child = View | string | false | null | undefined;

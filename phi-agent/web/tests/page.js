@@ -532,48 +532,99 @@ test("a time is true or named as a bound, and a maintenance ends an alarm", asyn
   assert.deepEqual(errors, []);
 });
 
-test("past outages are bars, and each leads to its rows", async (t) => {
-  const ago = (hours) => new Date(Date.now() - hours * 3_600_000).toISOString();
-  const row = (from, until, fields) => {
-    const times = { from: ago(from), until: ago(until), length_s: (from - until) * 3600 };
-    return JSON.stringify({ ...times, count: 1, planned: false, reason: "silent", ...fields });
+/**
+ * Writes a record of 40 days with over 5,000 rows. 130 hosts restart `app` each day, `dead` has
+ * been down for 28 days, and both instances of `pg` were out last night.
+ */
+function writeRecord(name) {
+  const lines = [];
+  const add = (hours, fields) =>
+    lines.push({ at: new Date(Date.now() - hours * 3_600_000).toISOString(), ...fields });
+  const out = (from, until, subject, fields) => {
+    add(from, { ...subject, ...fields });
+    if (until) add(until, { ...subject, state: "up" });
   };
-  const rows = [
-    '{"version":1}',
-    row(200, 150, { host: "old", why: "silent" }),
-    row(20, 18, { host: "db1", why: "silent: host down, cut off or blocked", services: ["pg"] }),
-    row(15, 12, { why: "this agent crashed, or its host lost power" }),
-    row(9, 8, { host: "db1", planned: true, why: "its agent had announced a stop" }),
-    row(3, 2.99, { host: "web1", service: "backup", why: HTML }),
+  const silent = { state: "down", reason: "silent", why: "silent: host down, cut off or blocked" };
+  const planned = { state: "planned", reason: "maintenance", why: "it is in maintenance" };
+  const [db1, pg1, pg2] = [
+    { host: "db1" },
+    ...["db1", "db2"].map((host) => ({ host, services: ["pg"] })),
   ];
-  mkdirSync(`${dir}/past`);
-  writeFileSync(`${dir}/past/outages.jsonl`, `${rows.join("\n")}\n`);
-  const stop = row(0.01, 0.01, { ongoing: true, why: "this agent was stopped" });
-  writeFileSync(`${dir}/past/outages-open.jsonl`, stop);
-  const { socket } = await agent(t, "past", ANY_PORT);
-  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
+  const backup = { host: "web1", services: ["backup"] };
+  add(960, { sight: "all", own: name });
+  for (const subject of [db1, pg1, pg2, backup, { host: "dead" }])
+    add(960, { ...subject, state: "up" });
+  for (let number = 0; number < 130; number++) {
+    const app = { host: `app${number}`, services: ["app"] };
+    add(960, { ...app, state: "up" });
+    for (let hours = 950 - number / 10; hours > 1; hours -= 24)
+      out(hours, hours - 0.05, app, planned);
+  }
+  out(28 * 24, 0, { host: "dead" }, silent);
+  for (const subject of [db1, pg1]) out(20, 18, subject, silent);
+  out(18.5, 17, pg2, { state: "down", why: "its check failed" });
+  add(15, { sight: "agent-lost" });
+  add(12, { sight: "all", own: name });
+  out(9, 8, db1, planned);
+  out(3, 2.99, backup, { state: "down", why: HTML });
+  add(0.001, { sight: "agent-stopped" });
+  const texts = lines.sort((a, b) => a.at.localeCompare(b.at)).map((line) => JSON.stringify(line));
+  mkdirSync(`${dir}/${name}`);
+  writeFileSync(`${dir}/${name}/outages.jsonl`, `{"version":1}\n${texts.join("\n")}\n`);
+  writeFileSync(`${dir}/${name}/outages-open.jsonl`, texts.at(-1));
+}
+
+test("past outages are bars from the whole record, and each leads to its rows", async (t) => {
+  writeRecord("past");
+  const past = await agent(t, "past", ANY_PORT);
+  const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", past.socket)));
+  const bar = (who) => page.locator(`[id="bar-${who}"]`);
+  /** Returns over how many of the 240 steps a kind of time stretches. */
+  const width = (who, kind) =>
+    bar(who)
+      .locator(`.${kind} path`)
+      .evaluate((path) => path.getBBox().width);
 
   await page.click("nav >> text=Outages");
-  await shows(page, "#outages summary", /db1\/pg90.4\d+ % up · 2 h unplanned/);
-  const bar = page.locator("[id=outages-db1]");
-  const share = async (kind) =>
-    (await bar.locator(`.${kind}`).evaluate((path) => path.getBBox().width)) * 24;
-  assert.deepEqual((await Promise.all(["outage", "planned"].map(share))).map(Math.round), [2, 1]);
-  const bars = await page.locator("#outages summary svg").all();
-  const lefts = await Promise.all(bars.map(async (other) => (await other.boundingBox()).x));
-  assert.equal(new Set(lefts).size, 1, "all bars share the axis");
-  await bar.locator("svg").click();
+  await shows(
+    page,
+    "#outages summary",
+    /^\/pg85.\d\d to 97.\d\d %\d\soutage.*30\smin.*unplanned.*unknown/,
+  );
+  assert.match(await page.locator("#outages summary").first().textContent(), /^\/pg/);
+  for (const [kind, steps] of Object.entries({ unplanned: 20, planned: 10 })) {
+    assert.ok([steps, steps + 1].includes(await width("db1", kind)), kind);
+  }
+  await bar("db1").click();
   await shows(page, "#outages li", "db1: silent: host down, cut off or blocked; with pg");
-  await page.click("#outages summary >> text=web1/backup");
+  await bar("web1/backup").click();
   await shows(page, "#outages li", HTML);
   await shows(page, "#outages p", "past did not see 3 h");
   await audit(page, "outages");
 
-  assert.equal(await page.locator("[id=outages-old]").count(), 0);
   await page.click("#outages nav >> text=Month");
-  await shows(page, "#outages summary", /old.*2 days 2 h unplanned/);
+  await shows(page, "#outages summary", /^dead.*27\sdays\s2\d\sh\sunplanned/);
+  assert.ok((await width("dead", "unplanned")) >= 224 && (await width("dead", "up")) <= 17);
+  assert.ok((await width("/app", "unknown")) <= 7, "only the time that was not seen is unknown");
   await audit(page, "outages-month");
+  await page.fill("#outages input", "app129");
+  await page.waitForFunction(() => document.querySelectorAll("[id^=bar-]").length === 1);
+  await bar("app129/app").click();
+  await shows(page, "#outages li", "planned: it is in maintenance");
+
+  past.kill("SIGKILL");
+  await shows(page, "#old", "NO AGENT");
+  await page.waitForResponse(/outages\?/);
+  await shows(page, "#outages li", "planned: it is in maintenance");
+  assert.equal(await page.locator("#refusal").count(), 0);
   assert.deepEqual(errors, []);
+});
+
+test("the axis of a new host begins with its record", async (t) => {
+  const { socket } = await agent(t, "new", ANY_PORT);
+  const url = await firstLine(start(t, "web", "--socket", socket));
+  const { page } = await open(t, `${url}#view=outages&q=new`);
+  await shows(page, "#bar-new", /^new100 %no\soutage · [\d.]+\ss\sup$/);
 });
 
 test("the buttons of the demo work", async (t) => {

@@ -73,6 +73,7 @@ pub(crate) mod internal {
     pub use super::clients::listeners::ListenError;
     pub use super::clients::news::News;
     pub use super::clients::observation::{MemberDetail, SelfDetail};
+    pub use super::clients::overview::{MemberState, Overview};
     pub use super::clients::services::ServiceSnapshot;
     pub use super::control::available::Availability;
     pub use super::control::{Control, Figures};

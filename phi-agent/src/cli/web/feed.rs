@@ -19,6 +19,7 @@ use crate::api::past::PastView;
 use crate::api::value::MonoNs;
 use crate::views::findings::LinksView;
 use crate::views::services::ServicesView;
+use crate::views::view::MembersView;
 
 /// The time between snapshots grows with their size: 1 ms per member, within these bounds.
 const TICK_MIN: Duration = Duration::from_millis(250);
@@ -93,18 +94,24 @@ pub(super) struct Cache {
     past: Arc<PastView>,
     services: Option<Arc<ServicesView>>,
     links: (MonoNs, Arc<LinksView>),
+    /// The number of members that were present for those links.
+    present: usize,
 }
 
 async fn refresh(client: &ApiClient, model: &watch::Sender<Model>, has_service_news: bool) {
     let asked_at = clock::now();
     // Services may have changed while there was no browser, or their event is still on its way.
     let has_service_news = has_service_news || model.borrow().has_new_browser();
-    let known = model.borrow().current().map(|Snapshot { own, past, services, links, .. }| Cache {
-        links: links.clone(),
-        run: (own.id.clone(), own.incarnation),
-        past: Arc::clone(past),
-        services: (!has_service_news).then(|| Arc::clone(services)),
-    });
+    let known =
+        model.borrow().current().map(|Snapshot { members, own, past, services, links, .. }| {
+            Cache {
+                links: links.clone(),
+                present: present(members),
+                run: (own.id.clone(), own.incarnation),
+                past: Arc::clone(past),
+                services: (!has_service_news).then(|| Arc::clone(services)),
+            }
+        });
     let mut asked = Box::pin(snapshot(client, known));
     let mut answer = loop {
         match timeout(ANSWER_WITHIN, &mut asked).await {
@@ -137,7 +144,9 @@ pub(super) async fn snapshot(
     // The numbers of events start again with each run of the agent.
     let known = known.filter(|it| it.run.0 == own.id && it.run.1 == own.incarnation);
     let is_new = |(at, _): &(MonoNs, _)| members.as_of_ns.0 < at.0 + LINKS_SPACING;
-    let links = match known.as_ref().map(|it| it.links.clone()).filter(is_new) {
+    // The links of a host that is lost must not keep their ticks.
+    let with_same_hosts = known.as_ref().filter(|known| known.present == present(&members));
+    let links = match with_same_hosts.map(|known| known.links.clone()).filter(is_new) {
         Some(links) => links,
         None => (members.as_of_ns, Arc::new(client.links().await?)),
     };
@@ -151,6 +160,10 @@ pub(super) async fn snapshot(
         None => Arc::new(client.services(true).await?.with_namesakes(&members)),
     };
     Ok(Snapshot { members, own, past, services, findings: client.findings(true).await?, links })
+}
+
+fn present(view: &MembersView) -> usize {
+    view.members.iter().filter(|member| member.state.is_present()).count()
 }
 
 /// Asks the observers of member `id` in the background, unless that was just done.

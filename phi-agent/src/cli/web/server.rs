@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use axum::Router;
 use axum::body::Body;
-use axum::extract::Request;
-use axum::http::{HeaderValue, Method, StatusCode};
+use axum::extract::{Query, Request};
+use axum::http::{HeaderValue, Method, StatusCode, Uri};
 use axum::response::Response;
 use futures_util::stream;
 use hyper::server::conn::http1;
@@ -73,14 +73,16 @@ impl Site {
     fn respond(&self, request: &Request) -> Response {
         let found = match self.token.admit(request.uri().path(), request.headers()) {
             Err(why) => Some(response(StatusCode::FORBIDDEN, TEXT, why.into())),
-            Ok(path) if matches!(*request.method(), Method::GET | Method::HEAD) => self.get(path),
+            Ok(path) if matches!(*request.method(), Method::GET | Method::HEAD) => {
+                self.get(path, request.uri())
+            }
             Ok(path) if request.method() == Method::POST => self.post(path),
             Ok(_) => None,
         };
         found.unwrap_or_else(|| response(StatusCode::NOT_FOUND, TEXT, "No such page.".into()))
     }
 
-    fn get(&self, path: &str) -> Option<Response> {
+    fn get(&self, path: &str, uri: &Uri) -> Option<Response> {
         let (kind, body) = if path == "stream" {
             ("text/event-stream", self.stream())
         } else if let Some(id) = path.strip_prefix("members/") {
@@ -88,10 +90,10 @@ impl Site {
             // A member can be forgotten while a tab shows it. That is no error.
             let detail = self.model.borrow().detail(id, clock::now());
             ("application/json", detail.unwrap_or_else(|| "null".to_owned()).into())
-        } else if let Some(days) = path.strip_prefix("outages/") {
-            let (client, days) = (self.client.clone(), days.parse().ok()?);
-            let picture = async move { Ok::<_, !>(outages::picture(&client, days).await) };
-            ("application/json", Body::from_stream(stream::once(picture)))
+        } else if path == "outages" {
+            let (client, Query(wish)) = (self.client.clone(), Query::try_from_uri(uri).ok()?);
+            let document = async move { Ok::<_, !>(outages::document(&client, wish).await) };
+            ("application/json", Body::from_stream(stream::once(document)))
         } else {
             let path = if path.is_empty() { "index.html" } else { path };
             let &(_, kind, content) = FILES.iter().find(|(name, ..)| *name == path)?;

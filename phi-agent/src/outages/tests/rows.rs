@@ -1,193 +1,331 @@
-//! What becomes a row.
+//! What each situation gives as rows and figures.
+
+use ServiceReason::{
+    AgentAbsent, AgentRestarted, Alive, CheckFailed, CheckTimeout, Ended, Exited, HostUnreachable,
+    Killed, Maintenance, Overdue, PortClosed, Starting,
+};
 
 use super::*;
 
 #[test]
-fn an_outage_begins_with_the_silence_and_a_doubt_neither_begins_nor_ends_one() {
-    let mut agent = Agent::new();
-    agent.set("web", SubjectState::Unknown).run(10).clear("web");
-    let silent = Trouble { age: secs(4), reason: "silent".to_owned(), ..Trouble::default() };
-    // The verdict comes a second before its cause.
-    agent.set("db", out("")).run(1).set("db", SubjectState::Out(silent)).run(19);
-    assert_eq!(agent.rows(), ["db silent 107-130… 23s"]);
-    agent.set("db", SubjectState::Unknown).run(5).clear("db").run(100);
-    assert_eq!(agent.rows(), ["db silent 107-135 28s"]);
-    assert!(!agent.recorder.is_settling());
-}
-
-#[test]
-fn outages_less_than_a_minute_apart_make_one_row() {
-    let mut agent = Agent::new();
-    for (length, pause) in [(5, 10), (100, 59), (5, 60), (7, 100)] {
-        agent.set("db", out("silent")).run(length).clear("db").run(pause);
+fn a_healthy_subject_has_a_figure_and_an_idle_agent_saves_once_a_minute() {
+    let mut agent = Agent::with(&["db/pg"]);
+    let saves = agent.saves;
+    agent.run(600);
+    assert_eq!(agent.saves - saves, 10);
+    assert!(agent.rows("").is_empty());
+    for who in ["me", "db", "db/pg", "/pg"] {
+        assert_eq!(agent.figure(who), "100 %, 0x: up 600");
     }
-    assert_eq!(agent.rows(), ["db silent 100-279 3x 110s", "db silent 339-346 7s"]);
 }
 
 #[test]
-fn an_absence_is_planned_only_until_it_is_overdue() {
-    let mut agent = Agent::new();
-    agent.set("db", out("away")).run(30).set("db", out("did-not-return")).run(9).clear("db").run(1);
-    assert_eq!(agent.rows(), ["db away 100-130 30s", "db did-not-return 130-139 9s"]);
+fn a_dead_host_is_out_from_its_silence_and_its_row_covers_the_services_lost_with_it() {
+    let mut agent = Agent::with(&["db/pg", "db/redis", "db/mail"]);
+    agent.service("db/mail", Exited).run(23).host("db", Host::Dead);
+    agent.service("db/pg", AgentAbsent).service("db/redis", AgentAbsent).run(1);
+    agent.service("db/pg", HostUnreachable).service("db/redis", HostUnreachable).run(46);
+    agent.host("db", Host::Up).service("db/pg", Alive).run(20).service("db/redis", Alive).run(10);
+    let expected = [
+        "db/mail exited 0-100… 100s",
+        "db silent 20-70 50s +pg",
+        "db/redis host-unreachable 20-90 70s",
+    ];
+    assert_eq!(agent.rows("db"), expected);
+    assert_eq!(agent.figure("db/pg"), "50 %, 1x: up 50, unplanned 50");
+    assert_eq!(
+        agent.rows("/pg"),
+        ["db/pg host-unreachable 20-70 50s", "/pg no-instance-up 20-70 50s"]
+    );
 }
 
 #[test]
-fn a_dead_host_covers_its_services_except_one_that_was_down_before_or_stays_down() {
-    let mut agent = Agent::new();
-    agent.set("db/job", out("exited")).run(5);
-    agent
-        .set("db", out("silent"))
-        .set("db/pg", SubjectState::Unknown)
-        .set("db/redis", out("lost"))
-        .run(50);
-    agent.clear("db").set("db/pg", out("check-failed")).run(4).clear("db/pg").run(30);
-    let rows = agent.rows();
-    assert_eq!(rows[..2], ["db/job exited 100-189… 89s", "db silent 105-155 50s +pg +redis"]);
-    // The age of this made-up trouble is zero. That of a real one reaches back to the return.
-    assert_eq!(rows[2..], ["db/redis lost 165-189… 24s"]);
+fn a_whole_service_is_up_while_one_instance_is() {
+    let mut agent = Agent::with(&["a/web", "b/web"]);
+    agent.service("a/web", Killed).run(30).service("b/web", Ended).run(10);
+    agent.service("a/web", Alive).run(10).service("a/web", Maintenance).run(20);
+    agent.service("b/web", Alive).run(30);
+    assert_eq!(agent.figure("/web"), "70 %, 1x: up 70, unplanned 10, planned 20");
+    assert_eq!(agent.figure("b/web"), "60 %, 1x: up 60, unplanned 40");
+    assert!(agent.answer("a", 0, 100).services.is_empty());
 }
 
 #[test]
-fn a_dead_agent_takes_no_service_with_it_even_if_its_host_dies_later() {
-    let mut agent = Agent::new();
-    agent.set("db", out("refused")).set("db/pg", SubjectState::Unknown).run(500);
-    assert_eq!(agent.rows(), ["db refused 100-600… 500s"]);
-    agent.set("db", out("silent")).set("db/pg", out("lost")).run(9);
-    assert_eq!(agent.rows(), ["db refused 100-609… 509s", "db/pg lost 600-609… 9s"]);
+fn a_crash_while_the_agent_is_stopped_is_unplanned_and_has_its_own_length() {
+    let mut agent = Agent::with(&["db/pg"]);
+    agent.host("db", Host::Stopped).service("db/pg", AgentAbsent).run(50);
+    agent.service("db/pg", PortClosed).run(10).service("db/pg", AgentAbsent).run(20);
+    agent.host("db", Host::Up).service("db/pg", Alive).run(20);
+    assert_eq!(agent.rows("db"), ["db away 0-80 80s", "db/pg port-closed <50-60> 10s"]);
+    assert_eq!(agent.figure("db/pg"), "20 to 90 %, 1x: up 20, unplanned 10, unknown 70");
 }
 
 #[test]
-fn a_minority_writes_one_row_and_still_records_its_own_services() {
-    let mut agent = Agent::new();
-    agent.set("old", out("silent")).run(50);
-    agent.set("a", out("silent")).run(2).set("b", out("silent")).run(2).sight(false).run(20);
-    agent.set("me/pg", out("killed")).run(5).set("me/pg", SubjectState::Fine).run(20);
-    // The majority is back before the last member is.
-    agent.sight(true).clear("a").run(5).clear("b").run(15);
+fn a_host_that_outlives_its_agent_does_not_date_its_services_back() {
+    let mut agent = Agent::with(&["db/pg"]);
+    agent.host("db", Host::Refusing).service("db/pg", AgentAbsent).run(10);
+    agent.service("db/pg", HostUnreachable).run(90);
+    assert_eq!(agent.figure("db/pg"), "0 to 10 %, 1x: unplanned 90, unknown 10");
+}
+
+#[test]
+fn only_announced_work_is_planned_and_a_restart_of_an_agent_is_no_outage() {
+    let mut agent = Agent::with(&["db/pg"]);
+    for (state, length_s) in [(Host::Stopped, 2), (Host::Stopped, 30), (Host::InMaintenance, 30)] {
+        let reason = if length_s > 2 { HostUnreachable } else { AgentAbsent };
+        agent.host("db", state).service("db/pg", reason).run(length_s);
+        agent.host("db", Host::Up).service("db/pg", Alive).run(100 - length_s);
+    }
+    assert_eq!(agent.rows("db"), ["db away 100-130 30s +pg", "db away 200-230 30s planned +pg"]);
+    assert_eq!(agent.figure("db"), "79 to 80 %, 1x: up 238, unplanned 30, planned 30, unknown 2");
+}
+
+#[test]
+fn the_services_of_a_frozen_host_are_unknown() {
+    let mut agent = Agent::with(&["db/pg"]);
+    agent.run(13).host("db", Host::Frozen).service("db/pg", AgentAbsent).run(42);
+    agent.host("db", Host::Up).service("db/pg", Alive).run(45);
+    assert_eq!(agent.figure("/pg"), "55 to 100 %, 0x: up 55, unknown 45");
+    assert_eq!(agent.rows("db"), ["db silent 10-55 45s"]);
+    assert_eq!(agent.rows("db/pg"), ["? db/pg agent-absent 10-55 45s"]);
+}
+
+#[test]
+fn a_silence_beyond_the_usual_timeout_is_unknown_without_a_verdict_and_a_shorter_one_is_up() {
+    for (warned_s, expected) in
+        [(7, "60 to 100 %, 0x: up 60, unknown 40"), (1, "100 %, 0x: up 100")]
+    {
+        let mut agent = Agent::with(&["db/pg"]);
+        for _ in 0..5 {
+            agent
+                .run(1)
+                .host("db", Host::Warned)
+                .run(warned_s)
+                .host("db", Host::Up)
+                .run(19 - warned_s);
+        }
+        assert_eq!([agent.figure("db"), agent.figure("db/pg")], [expected; 2]);
+    }
+}
+
+#[test]
+fn a_hang_begins_before_its_check_gives_up() {
+    let mut agent = Agent::with(&["db/pg"]);
+    agent.run(15).service("db/pg", CheckTimeout).run(15).service("db/pg", Alive).run(10);
+    assert_eq!(agent.rows("db"), ["db/pg check-timeout 10-30 20s"]);
+}
+
+#[test]
+fn only_outages_with_the_same_cause_make_one_row() {
+    let mut agent = Agent::with(&["db/pg"]);
+    for (reason, pause_s) in [(Killed, 10), (Killed, 10), (Exited, 59), (Exited, 60), (Exited, 9)] {
+        agent.service("db/pg", reason).run(5).service("db/pg", Alive).run(pause_s);
+    }
     let expected =
-        ["old silent 100-219… 119s", "me/pg killed 174-179 5s", "no-majority 150-209 59s"];
-    assert_eq!(agent.rows(), expected);
+        ["db/pg killed 0-20 2x 10s", "db/pg exited 30-99 2x 10s", "db/pg exited 159-164 5s"];
+    assert_eq!(agent.rows("db"), expected);
+    assert_eq!(figure(&agent.answer("db", 0, 170), "db/pg").count, 5);
+    assert_eq!(
+        describe_figure(figure(&agent.answer("db", 2, 12), "db/pg")),
+        "70 %, 1x: up 7, unplanned 3"
+    );
 }
 
 #[test]
-fn what_began_or_ended_unseen_has_a_bound() {
-    let mut agent = Agent::new();
-    let old = Trouble { age: secs(90), reason: "silent".to_owned(), ..Trouble::default() };
-    agent.set("a", out("silent")).run(50).sight(false).run(100);
-    agent.sight(true).clear("a").set("b", SubjectState::Out(old)).run(20);
-    assert_eq!(agent.rows()[..2], ["a silent 100-149> 49s", "b silent <260-270… 10s"]);
+fn an_outage_between_two_looks_is_recorded() {
+    let mut agent = Agent::with(&["db/pg"]);
+    agent.run(10).service("db/pg", Killed).pass(2);
+    agent.service("db/pg", Alive).pass(1);
+    agent.events = vec![agent.instance("db", "pg", Killed, 3)];
+    assert_eq!(agent.run(9).rows("db"), ["db/pg killed 10-12 2s"]);
 }
 
 #[test]
-fn an_outage_stays_one_row_through_a_restart_and_a_power_cut() {
-    let mut agent = Agent::new();
-    agent.set("db", out("silent")).set("db/pg", SubjectState::Unknown).run(100);
-    agent.reboot(Unseen::Stopped, 2).run(98);
-    agent.reboot(Unseen::Lost, 500).clear("db/pg").sight(false).run(3).sight(true);
-    agent
-        .set("db", SubjectState::Unknown)
-        .run(20)
-        .set("db", out("silent"))
-        .run(7)
-        .clear("db")
-        .run(1);
-    let expected =
-        ["db silent 100-830 730s +pg", "agent-stopped 200-212 12s", "agent-lost 300-813 513s"];
-    assert_eq!(agent.rows(), expected);
+fn a_crash_loop_is_unknown_until_it_pauses_and_does_not_fill_the_file() {
+    let mut agent = Agent::with(&["db/pg"]);
+    for _ in 0..500 {
+        agent.service("db/pg", Exited).run(1).service("db/pg", Alive).run(1);
+    }
+    agent.run(200);
+    assert_eq!(agent.rows("db"), ["db/pg exited 0-31 16x 16s", "? db/pg flapping 32-1113 1081s"]);
+    assert!(agent.finished.len() < 50);
+}
+
+#[test]
+fn a_job_is_not_out_between_its_runs_and_has_no_percentage() {
+    let mut agent = Agent::with(&["db/backup"]);
+    agent.service("db/cron", Ended).run(1);
+    let lines = agent.source().recent.len();
+    for _ in 0..10 {
+        agent.run(89).service("db/cron", Starting).run(1).service("db/cron", Alive).run(10);
+        agent.service("db/cron", Ended);
+    }
+    assert_eq!(agent.run(1).source().recent.len(), lines);
+    agent.service("db/cron", Overdue).service("db/backup", Exited).run(20);
+    assert_eq!(
+        agent.rows("db"),
+        ["db/backup exited 1002-1022… 20s", "db/cron overdue 1002-1022… 20s"]
+    );
+    assert_eq!(agent.figure("/cron"), "(a job), 1x: unplanned 20, absent 1002");
+    assert_eq!(agent.figure("/backup"), "(a job), 1x: up 1002, unplanned 20");
+}
+
+#[test]
+fn a_stopped_worker_is_not_up_with_or_without_a_grace_period() {
+    let mut agent = Agent::with(&["db/worker", "db/graceful"]);
+    agent.service("db/worker", Ended).service("db/graceful", Ended).run(20);
+    agent.service("db/worker", Alive).service("db/graceful", Alive).run(180);
+    assert_eq!(agent.figure("db/worker"), "90 %, 1x: up 180, unplanned 20");
+    assert_eq!(agent.figure("db/graceful"), "90 to 100 %, 0x: up 180, unknown 20");
+}
+
+#[test]
+fn time_before_and_after_a_subject_is_in_no_share() {
+    let mut agent = Agent::with(&["a/web"]);
+    agent.run(50).service("b/web", CheckFailed).run(20).forget("b/web").run(30);
+    assert_eq!(agent.figure("b/web"), "0 %, 1x: unplanned 20, absent 80");
+    assert_eq!(agent.figure("/web"), "100 %, 0x: up 100");
+    assert!(agent.answer("b/web", 70, 100).summary.is_empty());
+}
+
+#[test]
+fn ephemeral_instances_count_for_their_service_which_is_down_without_any() {
+    let mut agent = Agent::with(&["pod1/web", "pod2/web"]);
+    agent.service("pod1/web", Killed).run(20).forget("pod2").run(10).forget("pod1").run(10);
+    agent.host("pod3", Host::Up).service("pod3/web", Alive).run(60);
+    assert_eq!(agent.rows(""), ["/web no-instance-up 20-30 10s", "/web no-instance 30-40 10s"]);
+    assert_eq!(agent.figure("/web"), "80 %, 1x: up 80, unplanned 20");
+    agent.forget("pod3").run(100);
+    assert!(agent.answer("", 100, 200).services.is_empty());
+    assert_eq!(agent.answer("/web", 100, 200).services.len(), 1);
+}
+
+#[test]
+fn a_minority_names_the_silent_hosts_and_still_sees_its_own_services() {
+    let mut agent = Agent::with(&["me/pg"]);
+    agent.run(13).host("a", Host::Dead).run(2).host("b", Host::Dead).run(15);
+    agent.service("me/pg", Killed).run(20).service("me/pg", Alive).run(10);
+    agent.host("a", Host::Up).run(5).host("b", Host::Up).run(35);
+    assert_eq!(agent.rows(""), ["me/pg killed 30-50 20s", "no-majority 9-73 64s +a +b"]);
+    assert_eq!(agent.figure("me/pg"), "80 %, 1x: up 80, unplanned 20");
+    assert_eq!(agent.figure("/pg"), "36 to 100 %, 0x: up 36, unknown 64");
+}
+
+#[test]
+fn a_power_cut_keeps_most_of_the_outage_before_it_and_makes_the_rest_unknown() {
+    let mut agent = Agent::with(&["db/redis"]);
+    agent.service("db/redis", CheckFailed).run(35).restart(Sight::AgentLost, 71);
+    agent.service("db/redis", Alive).run(94);
+    assert_eq!(agent.rows("db"), ["db/redis check-failed 0-30> 30s", "agent-lost 30-120 90s"]);
+    assert_eq!(agent.figure("db/redis"), "40 to 85 %, 1x: up 80, unplanned 30, unknown 90");
+}
+
+#[test]
+fn an_outage_stays_one_row_through_a_restart_and_a_stall_whose_time_is_unknown() {
+    let mut agent = Agent::with(&["db"]);
+    agent.run(3).host("db", Host::Dead).run(97).restart(Sight::AgentStopped, 6).run(94);
+    agent.stall(36).run(64).host("db", Host::Up).run(100);
+    let expected = ["db silent 0-300 230s", "agent-stopped 100-120 20s", "stalled 200-250 50s"];
+    assert_eq!(agent.rows(""), expected);
+    assert_eq!(agent.figure("db"), "25 to 42 %, 1x: up 100, unplanned 230, unknown 70");
+    assert_eq!(agent.figure("me"), "89 to 100 %, 0x: up 358, unknown 42");
+}
+
+#[test]
+fn what_began_or_appeared_unseen_has_a_bound() {
+    let mut agent = Agent::with(&["db/pg", "me/web"]);
+    agent.restart(Sight::AgentStopped, 36).service("me/web", AgentRestarted);
+    agent.service("db/pg", Killed).service("db/new", Alive).run(4).service("me/web", Alive).run(60);
+    assert_eq!(agent.rows("db"), ["db/pg killed <50-100… 50s", "agent-stopped 0-50 50s"]);
+    assert_eq!(agent.figure("db/new"), "50 to 100 %, 0x: up 50, unknown 50");
+    assert_eq!(agent.figure("me/web"), "60 to 100 %, 0x: up 60, unknown 40");
 }
 
 #[test]
 fn a_service_is_not_over_because_its_absent_host_lists_none() {
-    let mut agent = Agent::new();
-    agent.set("db/job", out("exited")).run(10).reboot(Unseen::Stopped, 0);
-    agent.clear("db/job").set("db", SubjectState::Unknown).run(30);
-    agent.clear("db").set("db/job", out("exited")).run(10);
-    assert_eq!(agent.rows()[0], "db/job exited 100-150… 50s");
+    let mut agent = Agent::with(&["db/pg"]);
+    agent.service("db/pg", Exited).run(50).host("db", Host::Refusing).forget("db/pg").run(50);
+    assert_eq!(
+        agent.rows("db/pg"),
+        ["db/pg exited 0-50>… 50s", "? db/pg agent-absent 50-100… 50s"]
+    );
 }
 
 #[test]
-fn a_state_from_before_a_restart_or_a_stall_does_not_prolong_an_outage() {
-    let pauses: [fn(&mut Agent) -> &mut Agent; 2] =
-        [|agent| agent.reboot(Unseen::Stopped, 600), |agent| agent.run(1).stall(600)];
-    for pause in pauses {
-        let mut agent = Agent::new();
-        agent.set("me/pg", out("check-failed")).run(10);
-        pause(&mut agent).run(2).set("me/pg", SubjectState::Fine).run(1);
-        assert_eq!(agent.rows()[0], "me/pg check-failed 100-110> 10s");
-    }
-}
-
-#[test]
-fn a_boot_without_a_majority_and_a_stall_each_have_their_reason() {
-    let mut agent = Agent::new();
-    agent.reboot(Unseen::Lost, 100).sight(false).run(100).sight(true).run(100);
-    agent.stall(60).sight(false).run(2).sight(true).run(20);
-    let expected = ["agent-lost 100-210 110s", "no-majority 210-310 100s", "stalled 400-472 72s"];
-    assert_eq!(agent.rows(), expected);
-}
-
-#[test]
-fn a_step_of_the_clock_changes_no_length() {
-    for step in [-86_400, -30, 30, 86_400] {
-        let mut agent = Agent::new();
-        agent.set("db", out("silent")).run(20).step_clock(step).run(20).clear("db").run(200);
-        let row = agent.finished.iter().find(|row| row.host.is_some()).unwrap();
-        assert_eq!((row.from, row.length), (at(100), secs(40)), "{step}");
-        assert!(agent.finished.iter().all(|row| row.from <= row.until), "{step}");
-    }
-}
-
-#[test]
-fn a_wrong_clock_at_the_boot_hides_only_the_time_in_which_the_host_was_off() {
-    for wrong_by in [-START_S / 2, 1 << 28] {
-        let mut agent = Agent::new();
-        agent.reboot(Unseen::Lost, 500 + wrong_by).run(30).step_clock(-wrong_by).run(370);
-        let unseen_s = agent.answer(None, 0, 1_000).unseen_s;
-        assert!((540.0..=541.0).contains(&unseen_s), "{wrong_by}: {unseen_s}");
-    }
-}
-
-#[test]
-fn an_ongoing_outage_is_no_news_for_the_disk() {
-    let mut agent = Agent::new();
-    agent.set("db", out("silent")).set("db/pg", SubjectState::Unknown).run(1);
-    assert!(agent.recorder.take_news());
-    assert!(!agent.run(500).recorder.take_news());
-}
-
-/// Method: outages at random, next to restarts, stalls and partitions. A second with an outage must
-/// be in a row or be unseen, and no row may claim more than has happened.
-#[test]
-fn no_outage_is_lost_or_invented() {
-    for seed in 1..=100_u64 {
-        let mut state = seed.wrapping_mul(0x9e37_79b9_7f4a_7c15);
-        let mut draw = |below: u64| {
-            state = state.wrapping_mul(6_364_136_223_846_793_005).wrapping_add(1);
-            (state >> 33) % below
+fn a_step_back_of_the_clock_hides_no_outage() {
+    for has_stepped_forward in [false, true] {
+        let mut agent = Agent::with(&["db/pg", "db/redis"]);
+        agent.step_clock(if has_stepped_forward { 3_600 } else { 0 }).run(100);
+        agent.service("db/pg", Killed).service("db/redis", Killed).run(20);
+        agent.service("db/redis", Alive).run(80).step_clock(-3_600);
+        let (now, since) = (agent.wall_s, agent.wall_s - 150);
+        let describe_all = |view: OutagesView| -> Vec<_> {
+            view.outages.iter().map(|row| (row.from, row.length.as_secs(), row.ongoing)).collect()
         };
-        let (mut agent, mut down, mut is_down) = (Agent::new(), Vec::new(), false);
-        for _ in 0..30 {
-            let (before, length) = (agent.wall_s, 1 + draw(80));
-            match draw(7) {
-                0 => _ = agent.reboot(Unseen::Lost, draw(100).try_into().unwrap()),
-                1 => _ = agent.stall(3 + draw(50)),
-                2 => _ = agent.sight(draw(3) > 0),
-                _ => is_down = !is_down,
-            }
-            if is_down { agent.set("db", out("silent")) } else { agent.clear("db") }.run(length);
-            down.extend((before..agent.wall_s).filter(|_| is_down));
-        }
-        let view = agent.answer(None, 0, agent.wall_s);
-        let covers = |row: &Row, second| (row.from..row.until).contains(&at(second));
-        let is_unseen = |second| view.unseen.iter().any(|row| covers(row, second));
-        // A bound is the last look, which is a second before the agent lost sight.
-        let is_listed =
-            |second| view.outages.iter().any(|row| covers(row, second) || row.until == at(second));
-        assert!(down.iter().all(|second| is_unseen(*second) || is_listed(*second)), "{seed}");
-        let possible =
-            (0..agent.wall_s).filter(|second| down.contains(second) || is_unseen(*second));
-        let claimed: Duration = view.outages.iter().map(|row| row.length).sum();
-        assert!(claimed <= secs(possible.count() as u64), "{seed}");
-        assert!(view.outages.is_sorted_by(|row, next| row.until <= next.from), "{seed}");
+        let at_once = describe_all(agent.answer("db", since, now));
+        assert!(at_once[0].2 && at_once[0].0 == at(now - 100), "{at_once:?}");
+        let later = describe_all(agent.run(7_200).answer("db", since, now + 7_200));
+        assert_eq!(later[1], (at(now - 100), 20, false));
+        assert!(later[0].2 && later[0].1 > 7_200, "{later:?}");
     }
+}
+
+#[test]
+fn a_wrong_clock_at_the_boot_spoils_only_the_time_until_it_is_set() {
+    for wrong_by in [-START_S / 2, 1 << 28] {
+        let mut agent = Agent::with(&["db"]);
+        agent
+            .run(3)
+            .host("db", Host::Refusing)
+            .run(97)
+            .restart(Sight::AgentStopped, 500 + wrong_by);
+        agent.run(30).step_clock(-wrong_by).run(370);
+        let view = agent.answer("db", 0, 1_000);
+        let Figure { unplanned_s, count, .. } = *figure(&view, "db");
+        assert!((450.0..=500.0).contains(&unplanned_s) && count == 1, "{wrong_by}: {view:?}");
+    }
+}
+
+#[test]
+fn a_process_whose_clock_was_ahead_leaves_unknown_time_and_hides_no_later_outage() {
+    let mut agent = Agent::with(&["db/pg"]);
+    agent.run(100).restart(Sight::AgentStopped, 86_400).run(100);
+    agent.restart(Sight::AgentStopped, -86_400).run(50).service("db/pg", Killed).run(50);
+    assert_eq!(agent.figure("db/pg"), "45 to 83 %, 1x: up 136, unplanned 50, unknown 114");
+}
+
+#[test]
+fn the_period_can_begin_with_the_record() {
+    let agent = Agent::with(&[]);
+    let ask = |since, until| {
+        answer(&agent.source(), &Question { is_within_record: true, ..question("", since, until) })
+    };
+    assert_eq!(
+        [ask(-500, 0).since, ask(-50, 0).since, ask(-500, -200).since],
+        [at(-100), at(-50), at(-500)]
+    );
+    assert_eq!(rows(&ask(-500, 0)), ["not-recorded -100--86 14s"]);
+    assert_eq!(rows(&agent.answer("", -500, 0)), ["not-recorded <-500--86 414s"]);
+}
+
+#[test]
+fn a_share_is_rounded_down_and_has_more_digits_in_a_longer_period() {
+    for (up_s, unplanned_s, expected) in
+        [(29.0, 71.0, "29 %"), (3_599.0, 1.0, "99.9 %"), (2_591_999.999, 0.001, "99.999 %")]
+    {
+        let up_share = Some(up_s / (up_s + unplanned_s));
+        let (up_share_min, up_share_max) = (up_share, up_share);
+        let figure = Figure { up_s, unplanned_s, up_share_min, up_share_max, ..Figure::default() };
+        assert_eq!(share(&figure), expected);
+    }
+}
+
+#[test]
+fn a_majority_that_is_lost_again_at_once_leaves_one_row() {
+    let mut agent = Agent::with(&[]);
+    for _ in 0..3 {
+        agent.run(4).host("a", Host::Dead).host("b", Host::Dead).run(10);
+        agent.host("a", Host::Up).host("b", Host::Up).run(12);
+    }
+    assert_eq!(agent.run(22).rows(""), ["no-majority 0-79 79s +a +b"]);
 }

@@ -33,6 +33,11 @@ pub(crate) struct Dates {
 pub(crate) struct Stalls(VecDeque<Timestamp>);
 
 impl Stalls {
+    pub(crate) fn add(&mut self, end: Timestamp) {
+        self.0.truncate(STALLS_MAX - 1);
+        self.0.push_front(end);
+    }
+
     /// Returns whether what the agent learned `then` may have happened during a stall.
     pub(crate) fn may_have_delayed(&self, then: Timestamp) -> bool {
         self.0.iter().any(|end| (*end - READ_BEFORE..=*end + CATCH_UP).contains(&then))
@@ -43,8 +48,7 @@ impl Dates {
     /// Takes note of a stall, and gives an old verdict its true age.
     pub(crate) fn on_event(&mut self, event: &mut Event) {
         if let Change::Stalled(_) = event.change {
-            self.stalls.0.truncate(STALLS_MAX - 1);
-            self.stalls.0.push_front(event.at);
+            self.stalls.add(event.at);
         } else if event.liveness == Liveness::Down {
             event.before = event.before.max(self.age(event.id, event.incarnation));
         }

@@ -11,5 +11,6 @@ pub(super) mod lateness;
 pub(super) mod listeners;
 pub(super) mod news;
 pub(super) mod observation;
+pub(super) mod overview;
 pub(super) mod services;
 pub(super) mod subscribers;

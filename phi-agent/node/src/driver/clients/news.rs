@@ -24,6 +24,8 @@ pub enum News {
     Service(Arc<ServiceEvent>),
     /// Whether the list of services is current from now on.
     Current(bool),
+    /// A warning that a member is silent has begun.
+    Warning,
 }
 
 /// The events about members, in order.
@@ -55,10 +57,13 @@ pub(crate) struct NewsChannel {
     subscribers: Subscribers<News, 4_096>,
     /// What the subscribers were last told. `None` until one has followed the services.
     is_current: Option<bool>,
+    /// The number of warnings that had begun at the last update.
+    warnings: u64,
 }
 
 impl NewsChannel {
-    pub(crate) const NONE: Self = Self { subscribers: Subscribers::NONE, is_current: None };
+    pub(crate) const NONE: Self =
+        Self { subscribers: Subscribers::NONE, is_current: None, warnings: 0 };
 
     pub(crate) fn subscribe(&mut self) -> broadcast::Receiver<Arc<News>> {
         self.subscribers.add()
@@ -68,8 +73,13 @@ impl NewsChannel {
         self.subscribers.send(Arc::new(news));
     }
 
-    /// Tells the subscribers if the list of services has become current, or is no longer.
+    /// Tells the subscribers of new warnings, and if the list of services has become current or is
+    /// no longer.
     pub(crate) fn update(&mut self, engine: &Engine) {
+        let warnings = engine.node().stats().warnings;
+        if std::mem::replace(&mut self.warnings, warnings) != warnings {
+            self.send(News::Warning);
+        }
         if self.is_current.is_some() {
             self.set_current(engine.readiness(clock::now()).for_clients());
         }

@@ -18,6 +18,7 @@ use super::clients::history::Recent;
 use super::clients::inquiries::Testimony;
 use super::clients::listeners::ListenError;
 use super::clients::observation::{MemberObservation, Observation};
+use super::clients::overview::Overview;
 use super::clock;
 use super::network::socket::{BindError, Socket};
 use super::seeds::seed::Seed;
@@ -74,6 +75,17 @@ impl Control {
             }
         });
         figures.await.map(|figures| Figures { seen: figures.seen.sorted(), ..figures })
+    }
+
+    /// Returns the states of the members and of their services. The levels of suspicion in that
+    /// listing are not current.
+    pub async fn overview(&self, with_others: bool) -> Result<(Overview, Listing), Stopped> {
+        self.ask(move |runner| {
+            runner.tell(Input::Look { has_failed: None });
+            let overview = Overview::of(&runner.engine, with_others, clock::now());
+            (overview, runner.engine.services().board.listing().clone())
+        })
+        .await
     }
 
     /// Looks for members at `seeds` from now on, and at no other seeds.
@@ -168,6 +180,11 @@ impl Control {
         self.drops.send_replace(socket.drops());
         let _agent_has_ended = self.order(|it| it.rebind(socket)).await;
         Ok(())
+    }
+
+    /// Waits for another turn of the agent. It has then sent all news of the earlier turns.
+    pub async fn next_turn(&self) -> Result<(), Stopped> {
+        self.ask(|_| ()).await
     }
 
     /// Returns whether the agent was told to leave. Any answer shows that its loop runs.

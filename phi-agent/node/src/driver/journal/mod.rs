@@ -12,6 +12,7 @@ use std::time::Duration;
 
 use phi_core::{Phi, Timestamp};
 
+use super::clients::dates::Stalls;
 use crate::ident::{Name, NodeId};
 use crate::proto::{Change, Event, Liveness, Majority, Standing};
 use crate::services::{ServiceEvent, ServiceObservation, ServiceReason};
@@ -23,7 +24,23 @@ pub(super) struct Journal {
     /// Its subjects are members, and their services.
     throttle: Throttle<(NodeId, Option<Name>), Line>,
     /// When each outage of a service began that has not ended. A removal ends it too.
-    outages: BTreeMap<(NodeId, Name), Timestamp>,
+    outages: BTreeMap<(NodeId, Name), Onset>,
+    stalls: Stalls,
+}
+
+/// When this agent learned of an outage.
+#[derive(Clone, Copy, Debug)]
+struct Onset {
+    at: Timestamp,
+    /// Whether it has not seen the outage begin, as after its own restart.
+    is_bound: bool,
+}
+
+/// An outage that has ended.
+#[derive(Clone, Copy, Debug)]
+struct Outage {
+    length: Duration,
+    is_minimum: bool,
 }
 
 #[derive(Debug)]
@@ -31,8 +48,8 @@ enum Line {
     Member(Arc<Event>),
     Service {
         event: Arc<ServiceEvent>,
-        /// The length of the outage that this event ends.
-        outage: Option<Duration>,
+        /// The outage that this event ends.
+        outage: Option<Outage>,
     },
 }
 
@@ -60,6 +77,7 @@ impl Journal {
                 log!(warn, present, known, "This agent sees no majority of the members");
             }
             Change::Stalled(length) => {
+                self.stalls.add(event.at);
                 let length = length.as_secs_f64();
                 log!(warn, length, "This agent was stalled");
             }
@@ -82,10 +100,11 @@ impl Journal {
         let key = (service.id, service.name.clone());
         let is_over = service.state.ends_outage() || service.reason == ServiceReason::Removed;
         let (role, outage) = if service.is_alarm() {
-            self.outages.entry(key).or_insert(event.at);
+            let is_bound = service.detail.since_is_bound || self.stalls.may_have_delayed(event.at);
+            self.outages.entry(key).or_insert(Onset { at: event.at, is_bound });
             (Role::Alarm, None)
-        } else if is_over && let Some(began) = self.outages.remove(&key) {
-            (Role::End, Some(event.at - began))
+        } else if is_over && let Some(onset) = self.outages.remove(&key) {
+            (Role::End, Some(Outage { length: event.at - onset.at, is_minimum: onset.is_bound }))
         } else if service.id == own || self.outages.contains_key(&key) {
             (Role::Other, None)
         } else {
@@ -159,7 +178,7 @@ fn write_member(event: &Event, skipped: Option<u64>, delayed_s: Option<f64>) {
 
 fn write_service(
     service: &ServiceObservation,
-    outage: Option<Duration>,
+    outage: Option<Outage>,
     skipped: Option<u64>,
     delayed_s: Option<f64>,
 ) {
@@ -174,9 +193,10 @@ fn write_service(
             delayed_s, "Service is down");
     } else {
         let maintenance = service.maintenance.then_some(true);
-        let outage_s = outage.map(seconds);
-        log!(info, %member, %name, %reason, %state, maintenance, outage_s, detail,
-            skipped, delayed_s, "Service changed");
+        let outage_s = outage.map(|outage| seconds(outage.length));
+        let outage_is_minimum = outage.is_some_and(|outage| outage.is_minimum).then_some(true);
+        log!(info, %member, %name, %reason, %state, maintenance, outage_s, outage_is_minimum,
+            detail, skipped, delayed_s, "Service changed");
     }
 }
 

@@ -67,3 +67,19 @@ fn another_host_logs_an_outage_until_its_end_and_nothing_else() {
         assert!(journal.outages.is_empty());
     }
 }
+
+#[test]
+fn the_length_of_an_outage_that_began_before_the_start_is_a_minimum() {
+    let (mut net, mut journal) = (Net::agents(3), Journal::default());
+    let mut layer = Reader::new(Registry::default(), &net.nodes[&2]);
+    let log = Capture::start();
+    for reason in [ServiceReason::CheckFailed, ServiceReason::Alive] {
+        net.report(1, reason);
+        net.run_ms(5_000);
+        for event in layer.take_events(net.nodes.get_mut(&2).unwrap(), net.now) {
+            journal.on_service(&event, id(2));
+        }
+    }
+    let line = log.take().pop().unwrap();
+    assert!(line.ends_with("outage_s=5.0 outage_is_minimum=true"), "{line}");
+}
