@@ -21,7 +21,7 @@ pub enum ServiceState {
     Up,
     /// It failed, or its host is unreachable. It is not fenced.
     Down,
-    /// It ended as planned.
+    /// It has ended without an error.
     Ended,
     /// It may or may not work.
     #[serde(other)]
@@ -35,7 +35,7 @@ pub enum ServiceState {
 pub enum ServiceReason {
     /// Its heartbeats arrive.
     Alive,
-    /// It ended as planned.
+    /// It has ended without an error.
     Ended,
     /// It has not shown yet whether it works.
     Starting,
@@ -236,7 +236,7 @@ impl ServiceReason {
     pub fn why(self, code: Option<u8>) -> String {
         let text = match self {
             Self::Alive => "it is healthy",
-            Self::Ended => "it ended as planned",
+            Self::Ended => "it has ended without an error",
             Self::Starting => "it is starting or stopping",
             Self::Failed => "it reported a failure",
             Self::Exited => "its process exited",

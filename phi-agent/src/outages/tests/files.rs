@@ -176,3 +176,23 @@ fn a_full_file_loses_its_oldest_lines_but_not_the_states_that_still_hold() {
     let dead = view.outages.iter().find(|row| row.ongoing).unwrap();
     assert_eq!(describe(dead), "dead silent <2200-17000… 14800s");
 }
+
+#[test]
+fn the_files_that_0_15_has_written_open_whole() {
+    let (_dir, files) = files();
+    let released = [
+        (FINAL, include_str!("../../../tests/released/b7207db/outages.jsonl")),
+        (OPEN, include_str!("../../../tests/released/b7207db/outages-open.jsonl")),
+    ];
+    for (name, text) in released {
+        fs::write(files.dir.join(name), text).unwrap();
+    }
+    let recent = files.load().unwrap().open;
+    let source = Source { file: files.reader(FINAL).unwrap(), recent, now: at(0) };
+    let view = answer(&source, &question("", -1_000_000, 0));
+    let lengths = ["down", "expired", "own/closed", "own/failing"]
+        .map(|who| figure(&view, who).unplanned_s.round().to_string());
+    assert_eq!(lengths, ["35", "259254", "60", "30"]);
+    assert_eq!(view.outages.iter().filter(|row| row.until_is_bound).count(), 4);
+    assert!(view.unseen.iter().any(|row| row.reason == "agent-stopped"));
+}
