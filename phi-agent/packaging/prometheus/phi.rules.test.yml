@@ -47,6 +47,18 @@ tests:
         expr: count by (alertname) (ALERTS)
         exp_samples: [{ labels: '{alertname="PhiServiceDown"}', value: 1 }]
 
+  - name: an alert ends with its outage, also if Prometheus was off then and has no stale marker
+    interval: 15s
+    input_series:
+      - { series: 'phi_service_down{job="phi",instance="a",member="db1",name="pg"}', values: 1x3 }
+      - { series: 'phi_member_down{job="phi",instance="a",member="db2",addr="b"}', values: 1x3 }
+      - { series: 'phi_majority_held{job="phi",instance="a"}', values: 1x3 _x4 1x8 }
+    promql_expr_test:
+      - eval_time: 90s
+        expr: count(ALERTS)
+        exp_samples: [{ labels: "{}", value: 2 }]
+      - { eval_time: 2m, expr: ALERTS }
+
   - name: a finding of several hosts is one alert
     interval: 15s
     input_series:

@@ -4,9 +4,13 @@ groups:
     rules:
       - alert: PhiMemberDown
         # Only agents that see a majority are asked. A host that is cut off cannot judge others.
+        # Only a sample from an agent's last scrape counts. If Prometheus was off when a series
+        # ended, it would go on using the last sample of that series for five minutes.
         expr: >-
           max by (job, cluster, member, addr)
-          (phi_member_down and on (job, cluster, instance) phi_majority_held == 1) == 1
+          (phi_member_down and on (job, cluster, instance) phi_majority_held == 1 and
+          timestamp(phi_member_down) >= on (job, cluster, instance) group_left ()
+          timestamp(phi_majority_held)) == 1
         labels:
           severity: critical
         annotations:
@@ -31,12 +35,15 @@ groups:
             This host reaches at most half of all members. Run `phi status` there.
 
       - alert: PhiServiceDown
-        # What silences PhiNoMajority must not silence this alert too.
+        # What silences PhiNoMajority must not silence this alert too. As in PhiMemberDown, only a
+        # sample from the last scrape counts.
         expr: >-
           max by (job, cluster, member, name)
           (phi_service_down and on (job, cluster, instance) (phi_majority_held == 1 or
           (phi_members{state="away"} > 0 unless on (job, cluster, instance)
-          phi_members{state="down"} > 0))) == 1
+          phi_members{state="down"} > 0)) and
+          timestamp(phi_service_down) >= on (job, cluster, instance) group_left ()
+          timestamp(phi_majority_held)) == 1
         labels:
           severity: critical
         annotations:

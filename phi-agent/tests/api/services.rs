@@ -143,6 +143,7 @@ async fn answers_and_exit_codes_follow_the_state() {
     }
     let metrics = ApiClient::new(socket).metrics().await.expect("it answers");
     assert!(metrics.contains("phi_service_down{member=\"db\",name=\"pg\"} 1"), "{metrics}");
+    assert!(metrics.contains("phi_service_up{member=\"db\",name=\"pg\"} 0"), "{metrics}");
 }
 
 #[tokio::test]

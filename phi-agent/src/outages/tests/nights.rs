@@ -35,6 +35,10 @@ struct InstanceSecond {
 }
 
 impl InstanceSecond {
+    /// Returns whether the live view has not noticed a fault yet.
+    fn is_late(self) -> bool {
+        self.shown == Alive && !self.serves
+    }
     fn lose_power(&mut self) {
         self.serves = false;
         if self.shown == Alive {
@@ -85,7 +89,11 @@ impl Night {
     /// Each host needs its own time until its services serve again.
     fn cut_power(&mut self, begin: usize, length: usize, rng: &mut Rng) {
         for seconds in &mut self.hosts {
-            let off = &mut seconds[begin..begin + length + rng.usize(..30)];
+            let booted = begin + length + rng.usize(..30);
+            // An instance that has a fault by then is never shown as up.
+            let is_late = |second: &&Second| second.instances.iter().any(|it| it.is_late());
+            let end = booted + seconds[booted..].iter().take_while(is_late).count();
+            let off = &mut seconds[begin..end];
             let instances = off.iter_mut().flat_map(|second| &mut second.instances);
             instances.for_each(InstanceSecond::lose_power);
         }
@@ -203,9 +211,9 @@ fn check(seed: u64) -> (f64, f64) {
         let is_hidden = |second: &usize| {
             let instances = || states[*second].iter();
             // A host that freezes is shown as up for a moment, and that becomes unknown time too.
-            let is_late = |it: &InstanceSecond| it.shown == Alive && !it.serves;
+
             let is_in_doubt =
-                instances().any(|it| matches!(it.shown, AgentAbsent | Starting) || is_late(it));
+                instances().any(|it| matches!(it.shown, AgentAbsent | Starting) || it.is_late());
             let is_seen_up = instances().any(|it| it.serves && it.shown == Alive);
             blind[*second] || (is_in_doubt && !is_seen_up)
         };
