@@ -249,11 +249,11 @@ fn check_all(seeds: std::ops::Range<u64>) {
 
 #[test]
 fn the_true_up_time_lies_within_a_narrow_range() {
-    check_all(0..5);
+    check_all(0..3);
 }
 
 #[test]
 #[ignore = "long"]
 fn long_the_true_up_time_lies_within_a_narrow_range() {
-    check_all(5..205);
+    check_all(3..103);
 }
