@@ -7,7 +7,7 @@ use crate::model::Model;
 use crate::model::calibrated::Calibrated;
 use crate::model::responsive::{Responsive, SHORTEST_INTERVALS};
 use crate::phi::{Phi, Threshold};
-use crate::sequence::{Arrival, Sequence};
+use crate::sequence::{Arrival, LOW_NUMBERS, Sequence};
 use crate::time::{Nanos, Timestamp};
 
 /// The φ accrual detector of one peer. It reads no clock, and it fits into firmware.
@@ -34,6 +34,7 @@ use crate::time::{Nanos, Timestamp};
 /// # Ok::<(), phi_core::ConfigError>(())
 /// ```
 #[derive(Clone, Debug)]
+#[repr(C)] // a model at offset 0 takes fewer instructions to reach
 pub struct Detector<M = Calibrated> {
     model: M,
     /// When the silence began.
@@ -51,6 +52,13 @@ enum Silence {
     Credited,
     /// It did not begin with a heartbeat.
     Resumed,
+    /// It began with an old number, from a peer that may count from the beginning again.
+    Restarting {
+        /// The lower half of that number.
+        number: u32,
+        /// How many rising numbers have come at the pace of heartbeats.
+        paced: u8,
+    },
 }
 
 impl<M: Model> Detector<M> {
@@ -85,14 +93,20 @@ impl<M: Model> Detector<M> {
     /// The numbers may start anywhere, and must grow by 1. If the peer counts from the beginning
     /// again, this is noticed at the third heartbeat whose number is at least 32 below the highest
     /// one. That is [`Heartbeat::Restarted`]. A peer that restarts within its first 32 heartbeats
-    /// can look silent for up to 32 more.
+    /// can look silent for up to 32 more. If you know of a restart, call
+    /// [`restart`](Self::restart).
+    ///
+    /// With [`Responsive`], a peer that is not [down](Self::down_at) gets the time to prove its
+    /// restart, as in `Peers`. A number that looks like one (0, 1, or 32 below the highest) begins
+    /// a new silence, although it is not accepted. So do rising numbers after it, and the third is
+    /// a restart if they come at least half an interval apart.
     #[inline]
     pub fn heartbeat_seq(&mut self, seq: u64, now: Timestamp) -> Heartbeat {
         if self.numbers.is_next(seq) && self.is_common_path(now) {
             self.numbers.record_next();
             return self.learn(now, 0);
         }
-        self.record_numbered(seq, now)
+        self.record_numbered(seq, now, Self::on_old_number)
     }
 
     /// Starts a new silence at `now`. The next heartbeat then ends no interval to learn.
@@ -101,7 +115,10 @@ impl<M: Model> Detector<M> {
     /// If `now` is before the last heartbeat, the silence still starts at that heartbeat.
     pub fn resume(&mut self, now: Timestamp) {
         self.last = self.last.max(now);
-        self.silence = Silence::Resumed;
+        // Otherwise each copy of an old number could begin another silence.
+        if !matches!(self.silence, Silence::Restarting { .. }) {
+            self.silence = Silence::Resumed;
+        }
     }
 
     /// Prepares for a peer that restarted at `now` and counts its heartbeats from the beginning.
@@ -109,7 +126,7 @@ impl<M: Model> Detector<M> {
     /// Use this if you know of the restart before its first heartbeats arrive. It forgets the
     /// heartbeat numbers and the losses, keeps what was learnt, and calls [`resume`](Self::resume).
     pub fn restart(&mut self, now: Timestamp) {
-        self.numbers = Sequence::new();
+        (self.numbers, self.silence) = (Sequence::new(), Silence::Resumed);
         self.resume(now);
     }
 
@@ -153,7 +170,7 @@ impl<M: Model> Detector<M> {
     /// This path is short enough to be inlined into the caller.
     #[inline]
     fn is_common_path(&self, now: Timestamp) -> bool {
-        now >= self.last && self.silence == Silence::Interval
+        now >= self.last && matches!(self.silence, Silence::Interval)
     }
 
     /// Passes the interval that a heartbeat ends to the model.
@@ -165,15 +182,63 @@ impl<M: Model> Detector<M> {
         Heartbeat::Recorded { lost }
     }
 
-    /// Records any heartbeat with a number.
+    /// Returns `old`, unless the old number `seq` proves the restart of a peer that is up.
+    #[cold]
+    fn on_old_number(&mut self, seq: u64, now: Timestamp, old: Heartbeat) -> Heartbeat {
+        let Some(interval) = self.model.preset_interval() else { return old };
+        let is_down =
+            now >= self.suspicious_from(interval) && self.phi(now).reaches(Threshold::PRESET);
+        if is_down || !self.try_await_restart(seq, now, interval) {
+            return old;
+        }
+        if !matches!(self.silence, Silence::Restarting { paced: LOW_NUMBERS.., .. }) {
+            return old;
+        }
+        self.restart(now);
+        self.numbers.record(seq);
+        self.silence = Silence::Interval;
+        Heartbeat::Restarted
+    }
+
+    /// Begins a new silence if the old number `seq` can be part of a restart. Returns whether it
+    /// does. The numbers must rise, so repeated copies cannot keep a dead peer up.
+    #[expect(clippy::cast_possible_truncation, reason = "the lower half shows the order")]
+    pub(crate) fn try_await_restart(&mut self, seq: u64, now: Timestamp, interval: Nanos) -> bool {
+        let number = seq as u32;
+        let paced = match self.silence {
+            Silence::Restarting { number: before, .. } if number <= before => return false,
+            // A queue releases its copies at once, and a live peer sends one in each interval.
+            Silence::Restarting { paced, .. } => {
+                let is_paced = now.saturating_since(self.last).get() >= interval.get() / 2;
+                paced.saturating_add(is_paced.into())
+            }
+            _ if self.numbers.may_be_restart(seq) => 1,
+            _ => return false,
+        };
+        self.last = self.last.max(now);
+        self.silence = Silence::Restarting { number, paced };
+        true
+    }
+
+    /// Returns when the shortest silence of a preset with this `interval` ends.
+    fn suspicious_from(&self, interval: Nanos) -> Timestamp {
+        self.last.saturating_add(Duration::from(interval).saturating_mul(SHORTEST_INTERVALS))
+    }
+
+    /// Records any heartbeat with a number. `on_old` decides about one that is late or a duplicate.
     #[inline(never)]
-    fn record_numbered(&mut self, seq: u64, now: Timestamp) -> Heartbeat {
+    fn record_numbered(
+        &mut self,
+        seq: u64,
+        now: Timestamp,
+        on_old: impl FnOnce(&mut Self, u64, Timestamp, Heartbeat) -> Heartbeat,
+    ) -> Heartbeat {
         let before = self.numbers.clone();
         let heartbeat = match self.numbers.record(seq) {
             Arrival::New { skipped } => self.record(now, skipped),
             Arrival::Restarted => self.begin(now, Heartbeat::Restarted),
-            Arrival::Late => Heartbeat::Late,
-            Arrival::Duplicate => Heartbeat::Duplicate,
+            Arrival::Late => return on_old(self, seq, now, Heartbeat::Late),
+            Arrival::Duplicate => return on_old(self, seq, now, Heartbeat::Duplicate),
         };
         if heartbeat == Heartbeat::Backwards {
             // This heartbeat ends no interval, so the next interval must include its number.
@@ -186,7 +251,7 @@ impl<M: Model> Detector<M> {
     #[inline(never)]
     fn record(&mut self, now: Timestamp, lost: u64) -> Heartbeat {
         match self.silence {
-            Silence::Resumed => self.begin(now, Heartbeat::First),
+            Silence::Resumed | Silence::Restarting { .. } => self.begin(now, Heartbeat::First),
             Silence::Credited if lost > 0 => self.begin(now, Heartbeat::First),
             Silence::Interval | Silence::Credited if now < self.last => Heartbeat::Backwards,
             Silence::Interval | Silence::Credited => {
@@ -286,10 +351,13 @@ impl Detector<Responsive> {
     /// Unlike `Peers`, a detector learns from every silence. Call [`resume`](Self::resume) before
     /// the heartbeat that ends an outage, or a crash loop teaches it to wait. `Peers` does
     /// that if the peer was down, and silent for more than 10 intervals.
+    ///
+    /// A peer that is up stays up when it restarts its [numbers](Self::heartbeat_seq) at 0 or 1.
+    /// If it is already down, and its last life had fewer than 32 heartbeats, it comes up later than
+    /// with `Peers`: only when it has passed its old numbers.
     #[must_use]
     pub fn down_at(&self) -> Timestamp {
-        let shortest = Duration::from(self.model.interval()).saturating_mul(SHORTEST_INTERVALS);
-        self.deadline(Threshold::PRESET).max(self.last.saturating_add(shortest))
+        self.deadline(Threshold::PRESET).max(self.suspicious_from(self.model.interval()))
     }
 }
 
@@ -328,7 +396,8 @@ impl<M: Model> Detector<M> {
         latest: Timestamp,
     ) -> Heartbeat {
         let heartbeat = match seq {
-            Some(seq) => self.record_numbered(seq, earliest),
+            // `Peers` has its own settings for when a peer is down.
+            Some(seq) => self.record_numbered(seq, earliest, |_, _, _, old| old),
             None => self.record(earliest, 0),
         };
         if heartbeat.is_accepted() {
@@ -346,11 +415,6 @@ impl<M: Model> Detector<M> {
     /// Returns whether `seq` is higher than all numbers before.
     pub(crate) fn is_new(&self, seq: u64) -> bool {
         self.numbers.highest().is_none_or(|highest| seq > highest)
-    }
-
-    /// Returns whether `seq` can be the first number after a restart.
-    pub(crate) fn may_be_restart(&self, seq: u64) -> bool {
-        self.numbers.may_be_restart(seq)
     }
 }
 

@@ -22,14 +22,24 @@
 //! **Once it polls, a gap between its calls is a pause.** The calls are `poll`, `heartbeat`,
 //! `heartbeat_seq` and `heartbeat_ref`. Your program *listens* while it makes one in each interval
 //! of the fastest peer, or has no peer to watch. The time for handling a change is a pause, too.
+//! If your [shortest silence](Config::with_silence) is below 3 intervals, so is a shorter gap: at
+//! 2 intervals, any gap of more than half an interval.
 //!
-//! - A pause counts as silence only after your program has listened for 3 more intervals, or for
-//!   your own [shortest silence](Config::with_silence). Use that time to read what waits.
-//! - Once a peer is overdue, `poll` reports it within 3.1 intervals of listening.
-//! - A question takes a gap that is still open for a pause for at most 30 intervals. After a longer
-//!   pause, poll before you ask.
+//! - A pause counts as silence only after your program has listened for the shortest silence, which
+//!   is 3 intervals by default. Use that time to read what waits.
+//! - Once a peer is overdue, `poll` reports it within that time of listening, plus a thirtieth.
 //! - A program that hardly listens still finds its dead peers, only later. So a live peer can be
 //!   down if you stop three times before you read, or lag 20 intervals behind.
+//!
+//! A question such as `is_available` can come in the middle of a gap:
+//!
+//! - The start of the gap counts, until it is long enough for a pause. A peer that becomes overdue
+//!   in that time stays unavailable until its next heartbeat, although `poll` reports it later.
+//! - The rest of the gap is a pause. But after 30 intervals of the peer, or of the settings if those
+//!   are shorter, the whole gap counts, because your program may have stopped polling.
+//!
+//! So poll before you ask if a pause can be longer than that. Such a poll makes peers available
+//! again without a heartbeat. So can your first poll, if a pause came before it.
 //!
 //! Questions change no state. A method without a time reads the real clock, or the last poll if
 //! that is later. With a clock of your own and no polls, use `status` and the methods that end in
@@ -246,6 +256,10 @@
 //!
 //! A silence is an *outage* if it takes the peer down and lasts more than 10 intervals. Outages are
 //! [not learnt](Config::with_outage_learning), so they do not delay the next `Down`.
+//!
+//! Two outages with only one heartbeat or burst between them look like a sender that has become
+//! slow. Its timeout is then three such silences, up to the longest silence. That ends as soon as
+//! two of its heartbeats are half an interval to 10 intervals apart.
 //!
 //! All other silences are learnt, and can raise the timeout to 30 intervals. So three kinds of
 //! crash loop go unreported, at once or after a few rounds:

@@ -7,7 +7,7 @@ const HISTORY_LEN: u64 = 32;
 
 /// A peer has restarted when this many numbers in a row are far below the highest one, and
 /// ascending. A single one can be damaged, or a copy that was on its way for long.
-const LOW_NUMBERS: u8 = 3;
+pub(crate) const LOW_NUMBERS: u8 = 3;
 
 /// The numbers of the heartbeats of one peer. They can start anywhere.
 #[derive(Clone, Debug, Default)]
@@ -119,7 +119,6 @@ impl Sequence {
 
     /// Returns whether `number` can be the first one after a restart: it is far below the highest
     /// one, or it is where counters usually start.
-    #[cfg(feature = "std")]
     pub(crate) fn may_be_restart(&self, number: u64) -> bool {
         let behind = self.highest().map_or(0, |highest| highest.saturating_sub(number));
         behind >= HISTORY_LEN || (behind > 0 && number <= 1)

@@ -7,8 +7,8 @@
 //! Peers::responsive:  the same, but at most the limit of `phi_core::Responsive`
 //! ```
 //!
-//! A suspected silence of more than 10 η is not learnt, unless it directly follows another silence
-//! of that length.
+//! A suspected silence of more than 10 η is not learnt. If it directly follows another silence of
+//! that length, L is 30 η until the sender is faster again.
 //!
 //! `Peers` needs the clock of `std` and regular polls, so this uses a `Detector`. A test compares
 //! both.
@@ -65,11 +65,28 @@ struct Preset<M> {
     is_heard: bool,
     /// When the last long silence ended.
     returned: Option<Timestamp>,
+    is_slow: bool,
 }
 
 impl<M: PresetModel> Preset<M> {
-    fn ends_long_silence(&self, arrival: Arrival) -> bool {
-        self.is_heard && self.detector.elapsed(arrival.at) > self.period * OUTAGE_PERIODS
+    fn record(&mut self, arrival: Arrival, is_suspected: bool) {
+        let last = self.detector.last();
+        let is_long =
+            self.is_heard && self.detector.elapsed(arrival.at) > self.period * OUTAGE_PERIODS;
+        let is_outage = is_long && (is_suspected || self.is_slow);
+        let has_just_returned =
+            |time| self.returned.is_some_and(|at| time < at.saturating_add(self.period / 2));
+        if is_outage {
+            self.is_slow = has_just_returned(last);
+            self.detector.resume(last);
+        } else {
+            self.is_slow &= has_just_returned(arrival.at);
+        }
+        if is_long {
+            self.returned = Some(arrival.at);
+        }
+        self.is_heard = true;
+        self.detector.heartbeat_seq(arrival.sequence, arrival.at);
     }
 }
 
@@ -84,28 +101,26 @@ impl<M: PresetModel> ThresholdDetector for Preset<M> {
 
     fn start(period: Nanos) -> Result<Self> {
         let detector = Detector::new(M::of(period.into())?, Timestamp::ORIGIN);
-        Ok(Self { detector, period: period.into(), is_heard: false, returned: None })
+        Ok(Self {
+            detector,
+            period: period.into(),
+            is_heard: false,
+            returned: None,
+            is_slow: false,
+        })
     }
 
     fn heartbeat(&mut self, arrival: Arrival) {
-        if self.ends_long_silence(arrival) {
-            self.returned = Some(arrival.at);
-        }
-        self.is_heard = true;
-        self.detector.heartbeat_seq(arrival.sequence, arrival.at);
+        self.record(arrival, false);
     }
 
     fn heartbeat_after_suspicion(&mut self, arrival: Arrival) {
-        let last = self.detector.last();
-        let is_slow = self.returned.is_some_and(|at| last < at.saturating_add(self.period / 2));
-        if self.ends_long_silence(arrival) && !is_slow {
-            self.detector.resume(last);
-        }
-        self.heartbeat(arrival);
+        self.record(arrival, true);
     }
 
     fn timeout(&mut self, threshold: f64) -> Nanos {
-        model::timeout(&self.detector, threshold).max((self.period * 3).into())
+        let shortest = self.period * if self.is_slow { 30 } else { 3 };
+        model::timeout(&self.detector, threshold).max(shortest.into())
     }
 }
 

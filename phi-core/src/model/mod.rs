@@ -100,6 +100,13 @@ pub trait Model {
     fn samples(&self) -> usize {
         0
     }
+
+    /// Returns the promised interval if this model is that of a preset. Only a preset says when a
+    /// peer is down, so only its detector can give a live peer the time to prove a restart.
+    #[doc(hidden)]
+    fn preset_interval(&self) -> Option<Nanos> {
+        None
+    }
 }
 
 /// A model on the heap. With `Box<dyn Model>`, a program can choose the model at run time.
@@ -131,5 +138,9 @@ impl<M: Model + ?Sized> Model for alloc::boxed::Box<M> {
 
     fn rescale(&mut self, from: Nanos, to: Nanos) {
         (**self).rescale(from, to);
+    }
+
+    fn preset_interval(&self) -> Option<Nanos> {
+        (**self).preset_interval()
     }
 }

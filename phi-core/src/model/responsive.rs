@@ -156,6 +156,10 @@ impl Model for Responsive {
     fn samples(&self) -> usize {
         self.calibrated.samples()
     }
+
+    fn preset_interval(&self) -> Option<Nanos> {
+        Some(self.interval())
+    }
 }
 
 /// Returns the greater of two numbers. Neither is NaN, so this is a single instruction.

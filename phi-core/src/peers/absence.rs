@@ -28,13 +28,27 @@ impl Absence {
         Self { from: from.unwrap_or_default(), to, is_long, is_stamped }
     }
 
-    /// Returns whether this looks like an outage, given the absence `before` it.
-    ///
-    /// Two long ones with only one heartbeat or burst between them are the rhythm of a slow sender.
-    pub(super) const fn is_outage(&self, before: &Self, interval: Nanos) -> bool {
-        let presence = self.from.saturating_since(before.to);
-        let is_rhythm = before.is_long && presence.get() < interval.get() / 2;
-        self.is_long && !is_rhythm
+    /// Returns whether this is long enough for an outage.
+    pub(super) const fn is_long(&self) -> bool {
+        self.is_long
+    }
+
+    pub(super) const fn start(&self) -> Timestamp {
+        self.from
+    }
+
+    pub(super) const fn length(&self) -> Nanos {
+        self.to.saturating_since(self.from)
+    }
+
+    /// Returns whether this was long, and only one heartbeat or burst has followed until `time`.
+    pub(super) const fn is_barely_over(&self, time: Timestamp, interval: Nanos) -> bool {
+        self.is_long && time.saturating_since(self.to).get() < interval.get() / 2
+    }
+
+    /// Keeps the next absence from forming a rhythm with this one, because its cause is known.
+    pub(super) const fn end_rhythm(&mut self) {
+        self.is_long = false;
     }
 
     /// Returns whether an arrival at `time` shows that the end of this absence was in the future.

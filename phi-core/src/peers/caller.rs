@@ -26,8 +26,6 @@ pub(super) struct Caller {
     is_idle: bool,
     /// No peer needed calls between the last call and this time.
     watched_from: Timestamp,
-    /// How long a question takes an open gap for a pause.
-    open_pause_max: Nanos,
 }
 
 impl Caller {
@@ -44,11 +42,15 @@ impl Caller {
 
     /// Adapts to the settings, and to the interval of the fastest peer.
     pub(super) fn set_pace(&mut self, config: &Config, fastest: Nanos) {
-        self.open_pause_max = config.open_pause_max();
         for pauses in [&mut self.calls, &mut self.arrivals] {
             pauses.set_pace(fastest, config.shortest_at(fastest));
             pauses.is_off = !config.detects_pauses;
         }
+    }
+
+    /// Keeps a faster pace from taking back what questions have counted until `now`.
+    pub(super) fn settle(&mut self, now: Timestamp, is_watching: bool) {
+        self.calls.settle(now, self.needed_from(is_watching));
     }
 
     /// Notes that a peer needs calls from `time` on.
@@ -178,21 +180,38 @@ impl Caller {
 
     /// Returns true if clearly no pause is under way or held back at `now`.
     #[inline]
-    fn is_clear(&self, now: Timestamp) -> bool {
+    pub(super) fn is_clear(&self, now: Timestamp) -> bool {
         !self.has_polled || self.calls.is_clear(now)
     }
 
-    /// Returns the horizon for a question about a silence from `since` until `now`.
-    #[inline]
-    pub(super) fn ask(&self, since: Timestamp, now: Timestamp, is_watching: bool) -> Timestamp {
-        if self.is_clear(now) { now } else { self.ask_any(since, now, is_watching) }
+    /// Returns the horizon for φ of a silence from `since` until `now`. An open gap is a pause for
+    /// at most `open_max`.
+    pub(super) fn horizon_of_phi(
+        &self,
+        since: Timestamp,
+        now: Timestamp,
+        open_max: Nanos,
+        is_watching: bool,
+    ) -> Timestamp {
+        let pause = self.calls.pause_before(now, self.needed_from(is_watching));
+        let pause = pause.filter(|start| now.saturating_since(*start) <= open_max);
+        self.calls.horizon(since, pause.unwrap_or(now))
     }
 
-    fn ask_any(&self, since: Timestamp, now: Timestamp, is_watching: bool) -> Timestamp {
-        let pause = self.calls.pause_before(now, self.needed_from(is_watching));
-        // A caller that polls only after heartbeats never ends the gap once all peers are dead.
-        let pause = pause.filter(|start| now.saturating_since(*start) <= self.open_pause_max);
-        self.calls.horizon(since, pause.unwrap_or(now))
+    /// Returns the horizon for the question whether a peer is up at `now`. An open gap is a pause
+    /// for at most `open_max`.
+    pub(super) fn horizon_of_state(
+        &self,
+        now: Timestamp,
+        open_max: Nanos,
+        is_watching: bool,
+    ) -> Timestamp {
+        let needed_from = self.needed_from(is_watching);
+        let pause = self.calls.pause_before(now, needed_from);
+        if pause.is_some_and(|start| now.saturating_since(start) > open_max) {
+            return self.calls.horizon(Timestamp::ORIGIN, now);
+        }
+        self.calls.settled(now, needed_from)
     }
 
     /// Returns when the horizon reaches `time`, if there is no further pause.

@@ -159,6 +159,10 @@ impl Config {
     /// A peer's history never raises the timeout above `longest`. So choose it shorter than the
     /// shortest outage that you must hear of.
     ///
+    /// Keep `shortest` at 1.5 intervals or more. Below that, a gap between your calls can be too
+    /// short for a [pause](crate::guide#when-your-program-is-slow), and yet take a punctual peer
+    /// down.
+    ///
     /// # Errors
     ///
     /// Returns [`ConfigError::LongestSilence`] if `longest` is shorter than `shortest` or than the
@@ -228,10 +232,12 @@ impl Config {
         self.longest.scaled(self.interval, interval)
     }
 
-    /// Returns how long a question takes a gap without calls for a pause. That gap can also mean
-    /// that all peers are dead.
-    pub(super) fn open_pause_max(&self) -> Nanos {
-        Nanos::new(self.interval.get().saturating_mul(LONGEST_INTERVALS.into()))
+    /// Returns how long a question about a peer with this `interval` takes a gap without calls for
+    /// a pause. A caller that polls only after heartbeats never ends it once all peers are dead.
+    pub(super) fn open_pause_max(&self, interval: Nanos) -> Nanos {
+        // The caller must poll at the interval of the settings, so a slower peer gets no more.
+        let interval = interval.min(self.interval);
+        Nanos::new(interval.get().saturating_mul(LONGEST_INTERVALS.into()))
     }
 
     /// Returns a model for one peer.

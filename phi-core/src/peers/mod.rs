@@ -276,7 +276,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// Returns when to call [`poll`](Self::poll) next, or `None` if there are no peers.
     ///
     /// There is no change before that time, unless a heartbeat arrives. There may be no change at
-    /// that time either: with the presets, it is at most half an interval away while a peer is up.
+    /// that time either: it is at most half an interval away while a peer is up.
     /// That is how pauses of your program are noticed.
     #[must_use]
     pub fn next_deadline(&self) -> Option<Instant> {
@@ -350,7 +350,10 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// [`Change::Up`]. Until you poll, this is the same as [`is_available`](Self::is_available).
     #[must_use]
     #[inline]
-    pub fn is_up(&self, key: &K) -> bool {
+    pub fn is_up<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
         if self.table.caller().has_polled() {
             self.table.is_up(key)
         } else {
@@ -362,15 +365,19 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     /// returns those that are down now. This looks at every peer.
     ///
     /// Each comes with the time of its last heartbeat, or `None` if it never spoke. A peer stays in
-    /// this list until it is up, removed or [forgotten](crate::guide#when-a-peer-is-down).
+    /// this list until it is removed, [forgotten](crate::guide#when-a-peer-is-down) or
+    /// [up](Self::up). A heartbeat can bring it up before the next poll, so no peer is in both lists.
     pub fn down(&self) -> impl Iterator<Item = (&K, Option<Instant>)> {
-        let down = self.table.down(|| self.now());
+        let down = self.table.down(self.now());
         down.map(|(key, heard)| (key, heard.map(|at| self.clock.instant(at))))
     }
 
     /// Returns [φ](Status::phi) of a peer now, or `None` if the peer is unknown.
     #[must_use]
-    pub fn phi(&self, key: &K) -> Option<Phi> {
+    pub fn phi<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> Option<Phi>
+    where
+        K: Borrow<Q>,
+    {
         self.table.phi(key, self.now())
     }
 
@@ -379,7 +386,10 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     ///
     /// There is no [`Change`] for this. If the peer speaks again, it is a new peer. So keep one
     /// that may reconnect: see [servers with connections](crate::guide#servers-with-connections).
-    pub fn remove(&mut self, key: &K) -> bool {
+    pub fn remove<Q: Eq + Hash + ?Sized>(&mut self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
         #[cfg(feature = "tokio")]
         if let Some(live) = &self.live {
             live.remove(key);

@@ -10,15 +10,20 @@
 //!
 //! The hold is the shortest silence of the fastest peer, which is 3 intervals by default. It runs
 //! on the *listening clock*, which stands still in pauses. A gap of more than an interval between
-//! two calls is a pause, and so is the time from a change to the next call.
+//! two calls is a pause, and so is the time from a change to the next call. With a shortest silence
+//! of less than 3 intervals, a shorter gap is a pause too.
 //!
 //! A caller that hardly listens must still find its dead peers. So two more times count as
 //! listening:
 //!
 //! - The end of a long gap, so that the listening clock advances by at least half a hold from one
 //!   long gap to the next. A caller that reads in rounds then releases each pause after two rounds.
+//!   At most 1.5 intervals of that count as silence at once, however long the hold is.
 //! - A tenth of the time that the caller spent on changes, up to half a hold. It is credited when
 //!   `poll` returns `None`, because the caller can read only then.
+//!
+//! A question can come in a gap that turns out to be a pause only later. Its answer must not be
+//! taken back, so questions have [a horizon of their own](Pauses::settled), which never falls.
 //!
 //! | the caller | a punctual peer | a dead peer |
 //! |---|---|---|
@@ -48,6 +53,8 @@ pub(super) struct Pauses {
     gap_max: Nanos,
     /// How long the caller must listen until a pause counts as silence.
     hold: Nanos,
+    /// So much of the listening that a round is credited does not count as silence at once.
+    uncounted: Nanos,
     /// A shorter gap changes only `last`. This is zero while changes are handled.
     common_gap: Nanos,
     last: Timestamp,
@@ -60,6 +67,8 @@ pub(super) struct Pauses {
     /// The next round ends no earlier than this, on the listening clock.
     round_end: Timestamp,
     held: VecDeque<Pause>,
+    /// The latest horizon that a question may have had before a pause.
+    settled: Timestamp,
 }
 
 /// One pause, or several with little listening between them.
@@ -75,10 +84,15 @@ struct Pause {
 impl Pauses {
     /// Adapts to the interval and the shortest silence of the fastest peer.
     pub(super) fn set_pace(&mut self, interval: Nanos, shortest: Nanos) {
-        // A heartbeat can wait this long without harm. Half of that is left for reading it.
-        let spare = shortest.get().saturating_sub(interval.get());
-        self.gap_max = Nanos::new((spare / 2).max(interval.get() / 4).max(2));
+        self.drop_released(); // a longer hold must not bring them back
         (self.hold, self.common_gap) = (shortest.max(interval), Nanos::ZERO);
+        let interval = interval.get();
+        // A punctual heartbeat can wait this long without harm. Half is left for reading it.
+        let spare = shortest.get().saturating_sub(interval);
+        // A longer shortest silence is meant for the peer's own pauses, so it raises neither limit.
+        self.gap_max = Nanos::new((spare / 2).clamp(interval / 4, interval).max(2));
+        let counted = spare.clamp(interval / 4, interval + interval.div_ceil(2));
+        self.uncounted = Nanos::new(self.half_hold().get().saturating_sub(counted));
     }
 
     pub(super) const fn gap_max(&self) -> Nanos {
@@ -113,18 +127,23 @@ impl Pauses {
         match self.pause_before(now, needed_from) {
             Some(start) if self.is_busy => {
                 self.handled_ns = self.handled_ns.saturating_add(now.saturating_since(start).get());
-                self.hold_back(start, now);
+                self.hold_back(start, now, Nanos::ZERO);
             }
             Some(start) => {
+                self.settle(now, needed_from);
                 let missing = self.round_end.saturating_since(self.listened(start));
-                self.hold_back(start, now.saturating_sub(missing));
+                self.hold_back(start, now, missing);
                 self.round_end = self.listened(now).saturating_add(self.half_hold());
             }
             None => {}
         }
         (self.last, self.is_busy) = (now, false);
         self.common_gap = if self.handled_ns == 0 { self.gap_max } else { Nanos::ZERO };
-        while self.held.front().is_some_and(|pause| self.released_at(pause) <= now) {
+        self.drop_released();
+    }
+
+    fn drop_released(&mut self) {
+        while self.held.front().is_some_and(|pause| self.released_at(pause) <= self.last) {
             self.held.pop_front();
         }
     }
@@ -149,7 +168,7 @@ impl Pauses {
     #[inline]
     pub(super) fn is_clear(&self, now: Timestamp) -> bool {
         self.is_listening(now)
-            && self.held.back().is_none_or(|pause| self.released_at(pause) <= now)
+            && self.held.back().is_none_or(|pause| self.released_at(pause) <= self.last)
     }
 
     /// Notes that no change is left, so the caller can read now.
@@ -174,7 +193,36 @@ impl Pauses {
 
     /// Returns `now`, less the time after `since` that is held back.
     pub(super) fn horizon(&self, since: Timestamp, now: Timestamp) -> Timestamp {
-        let held = self.held.iter().filter(|pause| self.released_at(pause) > now.max(self.last));
+        self.without_held(since, now, now)
+    }
+
+    /// Returns the horizon for questions at `now`. It never falls while time and calls go on.
+    ///
+    /// The start of a gap counts, because it is no pause yet. But only the call at its end shows
+    /// that the caller has listened, so it releases no earlier pause.
+    pub(super) fn settled(&self, now: Timestamp, needed_from: Timestamp) -> Timestamp {
+        let end = match self.pause_before(now, needed_from) {
+            Some(start) if self.is_busy => start,
+            Some(start) => start.saturating_add(self.gap_max),
+            None => now,
+        };
+        self.without_held(Timestamp::ORIGIN, end, needed_from.min(end)).max(self.settled.min(now))
+    }
+
+    /// Keeps the horizon for questions from falling below that of `now`.
+    pub(super) fn settle(&mut self, now: Timestamp, needed_from: Timestamp) {
+        self.settled = self.settled.max(self.settled(now, needed_from));
+    }
+
+    /// Returns `now`, less the time after `since` that is still held back at `listened_until`.
+    fn without_held(
+        &self,
+        since: Timestamp,
+        now: Timestamp,
+        listened_until: Timestamp,
+    ) -> Timestamp {
+        let listened_until = listened_until.max(self.last);
+        let held = self.held.iter().filter(|pause| self.released_at(pause) > listened_until);
         held.fold(now, |horizon, pause| {
             let start = pause.end.saturating_sub(pause.length).max(since);
             horizon.saturating_sub(pause.end.min(now).saturating_since(start))
@@ -192,12 +240,16 @@ impl Pauses {
         earliest.min(delayed)
     }
 
-    fn hold_back(&mut self, start: Timestamp, end: Timestamp) {
+    /// Holds back the gap from `start` to `now`. Its last `credit` counts as listening.
+    fn hold_back(&mut self, start: Timestamp, now: Timestamp, credit: Nanos) {
+        let counted = Nanos::new(credit.get().saturating_sub(self.uncounted.get()));
+        let end = now.saturating_sub(counted);
         let (length, at) = (end.saturating_since(start), self.listened(start));
         if length == Nanos::ZERO {
             return;
         }
-        self.behind_ns = self.behind_ns.saturating_add(length.get());
+        let stood_still = now.saturating_sub(credit).saturating_since(start);
+        self.behind_ns = self.behind_ns.saturating_add(stood_still.get());
         let step = Nanos::new(self.hold.get() / STEPS);
         match self.held.back_mut().filter(|pause| at.saturating_since(pause.first) <= step) {
             Some(pause) => {

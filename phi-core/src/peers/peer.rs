@@ -8,7 +8,7 @@ use super::recount::Recount;
 use super::timers::NEVER;
 use crate::detector::Detector;
 use crate::model::Model;
-use crate::model::responsive::Responsive;
+use crate::model::responsive::{Responsive, SHORTEST_INTERVALS};
 use crate::phi::Phi;
 use crate::time::{Nanos, Timestamp};
 
@@ -59,10 +59,10 @@ pub(super) struct Peer {
     learnt: Timestamp,
     contact: Contact,
     interval: Nanos,
-    /// The shortest silence, at this peer's interval.
+    /// The shortest silence, at this peer's interval. A slow sender has a longer one.
     shortest: Nanos,
-    /// The lower half of the last number that looked like a restart, in this silence.
-    restart: Option<u32>,
+    /// Only a shorter gap can take the common path. This is zero for a slow sender.
+    common_gap: Nanos,
     recount: Recount,
     /// The last silence that ended clearly late.
     absence: Absence,
@@ -87,7 +87,7 @@ impl Peer {
             contact: Contact::Unheard,
             interval: config.interval,
             shortest: config.shortest,
-            restart: None,
+            common_gap: clearly_late_from(config.interval),
             recount: Recount::default(),
             absence: Absence::default(),
             is_marked_down: false,
@@ -112,7 +112,7 @@ impl Peer {
     pub(super) fn try_heartbeat(&mut self, beat: Beat) -> bool {
         if (self.state != State::Up && !self.is_clearly_up(beat.since))
             || beat.at < self.detector.last()
-            || self.is_clearly_late(beat.at)
+            || self.gap(beat.at) >= self.common_gap
         {
             return false;
         }
@@ -146,11 +146,17 @@ impl Peer {
         let in_a_row = before.saturating_add(counts.into());
         let absence = Absence::new(self.heard(), beat.at, beat.is_stamped, self.interval);
         let was_absent = self.is_clearly_late(beat.at);
-        if is_late && !config.learns_outages && absence.is_outage(&self.absence, self.interval) {
+        // The wait for a slow sender keeps it from being late, but must not be learnt either.
+        let is_outage = absence.is_long() && (is_late || self.is_slow()) && !config.learns_outages;
+        if is_outage {
             self.skip_silence();
         }
         if self.try_accept(beat, horizon) {
-            self.restart = None;
+            if is_outage && self.absence.is_barely_over(absence.start(), self.interval) {
+                self.slow_down(absence.length(), config);
+            } else if self.is_slow() && !self.absence.is_barely_over(beat.at, self.interval) {
+                self.reset_limits(config);
+            }
             self.is_marked_down = false;
             self.end_recount(beat);
             if self.state != State::Up && counts {
@@ -166,6 +172,27 @@ impl Peer {
         if was_absent && self.detector.last() == beat.at {
             self.absence = absence;
         }
+    }
+
+    /// Waits for the peer as if this `silence` were its interval, until it sends more often again.
+    ///
+    /// Two outages with only one heartbeat or burst between them are the rhythm of a slow sender.
+    /// The model would remember that for hours, and so delay the report of a later crash.
+    fn slow_down(&mut self, silence: Nanos, config: &Config) {
+        let wait = Nanos::new(silence.get().saturating_mul(SHORTEST_INTERVALS.into()));
+        self.shortest =
+            wait.max(config.shortest_at(self.interval)).min(config.longest_at(self.interval));
+        self.common_gap = Nanos::ZERO;
+    }
+
+    fn is_slow(&self) -> bool {
+        self.common_gap == Nanos::ZERO
+    }
+
+    /// Sets the limits of a peer that keeps its interval.
+    fn reset_limits(&mut self, config: &Config) {
+        self.shortest = config.shortest_at(self.interval);
+        self.common_gap = clearly_late_from(self.interval);
     }
 
     /// Returns whether a message counts as one more heartbeat in a row.
@@ -288,6 +315,7 @@ impl Peer {
     /// Makes the peer late until its next heartbeat.
     pub(super) fn mark_down(&mut self) {
         self.is_marked_down = true;
+        self.absence.end_rhythm();
         // This also keeps the next heartbeat off the common path, which would not clear the mark.
         self.skip_silence();
     }
@@ -295,6 +323,7 @@ impl Peer {
     /// Accepts any number next, and does not learn the current silence.
     pub(super) fn mark_restarted(&mut self) {
         self.detector.restart(self.detector.last());
+        self.absence.end_rhythm();
         self.recount.clear();
     }
 
@@ -316,7 +345,7 @@ impl Peer {
 
     #[inline]
     const fn is_clearly_late(&self, at: Timestamp) -> bool {
-        self.gap(at).get() > self.interval.get() + self.interval.get() / 2
+        self.gap(at).get() >= clearly_late_from(self.interval).get()
     }
 
     #[inline]
@@ -362,14 +391,9 @@ impl Peer {
     }
 
     /// Gives a peer that seems to count from the beginning the time to prove it.
-    ///
-    /// Its numbers must rise, so repeated copies cannot keep a dead peer up.
-    #[expect(clippy::cast_possible_truncation, reason = "the lower half shows the order")]
     fn on_old_number(&mut self, seq: u64, beat: Beat) {
-        let low = seq as u32;
-        if self.restart.map_or_else(|| self.detector.may_be_restart(seq), |before| low > before) {
-            (self.restart, self.since) = (Some(low), self.since.max(beat.since));
-            self.detector.resume(beat.at);
+        if self.detector.try_await_restart(seq, beat.at, self.interval) {
+            self.since = self.since.max(beat.since);
         }
     }
 
@@ -388,7 +412,8 @@ impl Peer {
     /// Scales the limits and what was learnt to another interval.
     pub(super) fn set_interval(&mut self, interval: Nanos, config: &Config) {
         self.detector.model_mut().rescale(self.interval, interval);
-        (self.interval, self.shortest) = (interval, config.shortest_at(interval));
+        self.interval = interval;
+        self.reset_limits(config);
     }
 
     /// Returns the state at `horizon`.
@@ -510,4 +535,9 @@ impl Peer {
         let model = self.detector.model();
         if config.is_responsive { model } else { model.calibrated() }
     }
+}
+
+/// Returns the shortest gap that is more than 1.5 intervals.
+const fn clearly_late_from(interval: Nanos) -> Nanos {
+    Nanos::new(interval.get() + interval.get() / 2 + 1)
 }

@@ -26,9 +26,7 @@ impl Status<'_> {
     #[must_use]
     #[inline]
     pub fn is_up(&self) -> bool {
-        let Question { peer, caller, now, .. } = self.question;
-        // A pause that is held back only shortens the silence. One that is under way needs `ask`.
-        (caller.is_listening(now) && peer.is_clearly_up(now)) || self.question.state() == State::Up
+        self.question.is_up()
     }
 
     /// Returns the peer's current φ. It can be high although the peer is up, because a peer is
@@ -97,30 +95,29 @@ pub(super) struct Question<'a> {
 }
 
 impl Question<'_> {
-    pub(super) fn state(self) -> State {
-        self.state_at(self.horizon())
+    #[inline]
+    pub(super) fn is_up(&self) -> bool {
+        let Self { peer, caller, now, .. } = *self;
+        // A pause that is held back only shortens the silence. A long gap can follow an idle time.
+        (caller.is_listening(now) && peer.is_clearly_up(now)) || self.state() == State::Up
     }
 
-    /// Returns the state at the `horizon` of this question.
     #[inline]
-    pub(super) fn state_at(&self, horizon: Timestamp) -> State {
-        let Self { peer, config, caller, now, .. } = *self;
-        match peer.state_at(horizon, config) {
-            // No poll has recorded that the peer was down.
-            State::Up if peer.is_recovering() && !caller.has_polled() => State::Down,
-            // The next poll will not count these heartbeats either.
-            State::Up if caller.was_idle_until(now) && peer.has_stale_streak(now, config) => {
-                peer.state()
-            }
-            state @ (State::Awaited | State::Up | State::Down) => state,
-        }
+    pub(super) fn state(&self) -> State {
+        state(self.peer, self.config, self.caller, self.now, self.is_watching)
     }
 
     #[inline]
     pub(super) fn phi(&self) -> Phi {
-        // Only a pause within this silence lowers φ.
-        let horizon = self.caller.ask(self.peer.since(), self.now, self.is_watching);
-        self.peer.phi(horizon, self.config)
+        let Self { peer, config, caller, now, is_watching } = *self;
+        let horizon = if caller.is_clear(now) {
+            now
+        } else {
+            // Only a pause within this silence lowers φ.
+            let open_max = config.open_pause_max(peer.interval());
+            caller.horizon_of_phi(peer.since(), now, open_max, is_watching)
+        };
+        peer.phi(horizon, config)
     }
 
     pub(super) fn down_at(&self) -> Option<Timestamp> {
@@ -130,8 +127,28 @@ impl Question<'_> {
         let deadline = self.peer.deadline(self.config);
         Some(self.caller.reaches_from(self.now, deadline, self.is_watching))
     }
+}
 
-    fn horizon(&self) -> Timestamp {
-        self.caller.ask(Timestamp::ORIGIN, self.now, self.is_watching)
+/// Answers a [`Question`]. Its parts come in registers, so that the usual answer need not store it.
+fn state(
+    peer: &Peer,
+    config: &Config,
+    caller: &Caller,
+    now: Timestamp,
+    is_watching: bool,
+) -> State {
+    let horizon = if caller.is_clear(now) {
+        now
+    } else {
+        caller.horizon_of_state(now, config.open_pause_max(peer.interval()), is_watching)
+    };
+    match peer.state_at(horizon, config) {
+        // No poll has recorded that the peer was down.
+        State::Up if peer.is_recovering() && !caller.has_polled() => State::Down,
+        // The next poll will not count these heartbeats either.
+        State::Up if caller.was_idle_until(now) && peer.has_stale_streak(now, config) => {
+            peer.state()
+        }
+        state @ (State::Awaited | State::Up | State::Down) => state,
     }
 }

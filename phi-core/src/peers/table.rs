@@ -92,6 +92,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
     pub(super) fn set_interval(&mut self, key: K, interval: Nanos, now: Timestamp) {
         self.caller.watch_from(now, self.is_watching());
         let Some(slot) = self.peers.find(&key).or_else(|| self.add(key, now)) else { return };
+        let is_watching = self.is_watching();
         if let Some(peer) = self.peers.value_mut(slot).filter(|peer| peer.interval() != interval) {
             self.faster.remove(&(peer.interval(), slot));
             self.faster.extend((interval < self.config.interval).then_some((interval, slot)));
@@ -101,6 +102,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
                 peer.excuse_silence(now); // it was in order at the longer interval
             }
             peer.set_interval(interval, &self.config);
+            self.caller.settle(now, is_watching);
             self.set_pace();
         }
         self.schedule(slot, now);
@@ -361,8 +363,7 @@ impl<K: Clone + Eq + Hash> Table<K> {
 
     /// Returns the peers that are up at `now`.
     pub(super) fn up(&self, now: Timestamp) -> impl Iterator<Item = &K> {
-        let horizon = self.caller.ask(Timestamp::ORIGIN, now, self.is_watching());
-        let is_up = move |peer| self.question_about(peer, now).state_at(horizon) == State::Up;
+        let is_up = move |peer| self.question_about(peer, now).is_up();
         self.peers.iter().filter_map(move |(key, peer)| is_up(peer).then_some(key))
     }
 
@@ -373,26 +374,28 @@ impl<K: Clone + Eq + Hash> Table<K> {
     }
 
     /// Returns whether the last reported change of a peer was "up".
-    pub(super) fn is_up(&self, key: &K) -> bool {
+    pub(super) fn is_up<Q: Eq + Hash + ?Sized>(&self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
         self.peers.value_of(key).is_some_and(|peer| peer.state() == State::Up)
     }
 
     /// Returns the peers that are down, and when each was last heard. Once the caller polls, these
-    /// are the peers whose last reported change was "down".
-    pub(super) fn down(
-        &self,
-        now: impl FnOnce() -> Timestamp,
-    ) -> impl Iterator<Item = (&K, Option<Timestamp>)> {
-        let now = (!self.caller.has_polled()).then(now);
-        let state = move |peer: &Peer| match now {
-            Some(now) => self.question_about(peer, now).state(),
-            None => peer.state(),
+    /// are only those whose last reported change was "down".
+    pub(super) fn down(&self, now: Timestamp) -> impl Iterator<Item = (&K, Option<Timestamp>)> {
+        let is_down = move |peer: &Peer| {
+            (peer.state() == State::Down || !self.caller.has_polled())
+                && self.question_about(peer, now).state() == State::Down
         };
-        let down = self.peers.iter().filter(move |(_, peer)| state(peer) == State::Down);
+        let down = self.peers.iter().filter(move |(_, peer)| is_down(peer));
         down.map(|(key, peer)| (key, peer.heard()))
     }
 
-    pub(super) fn phi(&self, key: &K, now: Timestamp) -> Option<Phi> {
+    pub(super) fn phi<Q: Eq + Hash + ?Sized>(&self, key: &Q, now: Timestamp) -> Option<Phi>
+    where
+        K: Borrow<Q>,
+    {
         self.question(key, now).map(|question| question.phi())
     }
 
@@ -413,7 +416,10 @@ impl<K: Clone + Eq + Hash> Table<K> {
         Question { peer, config: &self.config, caller: &self.caller, is_watching, now }
     }
 
-    pub(super) fn remove(&mut self, key: &K) -> bool {
+    pub(super) fn remove<Q: Eq + Hash + ?Sized>(&mut self, key: &Q) -> bool
+    where
+        K: Borrow<Q>,
+    {
         let Some(slot) = self.peers.find(key) else { return false };
         self.forget(slot);
         self.note_if_idle();

@@ -1,5 +1,6 @@
 //! Waits for changes with tokio, and publishes which peers are up.
 
+use core::borrow::Borrow;
 use core::hash::Hash;
 use std::collections::HashSet;
 
@@ -84,7 +85,10 @@ impl<K: Clone + Eq + Hash> Live<K> {
         self.0.send_if_modified(|live| !core::mem::take(live).is_empty());
     }
 
-    pub(super) fn remove(&self, key: &K) {
+    pub(super) fn remove<Q: Eq + Hash + ?Sized>(&self, key: &Q)
+    where
+        K: Borrow<Q>,
+    {
         self.0.send_if_modified(|live| live.remove(key));
     }
 }

@@ -13,6 +13,7 @@ mod properties;
 mod questions;
 mod released;
 mod rivals;
+mod settings;
 mod snapshot;
 mod stale;
 mod stalls;

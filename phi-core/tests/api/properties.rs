@@ -187,12 +187,16 @@ fn laws_hold_after_each_call<M: Model>(
     threshold: Threshold,
 ) -> Result<(), TestCaseError> {
     let mut subject = Detector::new(model, Timestamp::ORIGIN);
+    let knowledge = |subject: &Detector<M>| (subject.mean(), subject.std_dev(), subject.samples());
     for (call, now) in calls {
-        let before = subject.last();
+        let (before, known) = (subject.last(), knowledge(&subject));
         let outcome = call.on(&mut subject);
         prop_assert!(before <= subject.last(), "{}: the last heartbeat went backwards", name);
         if let Some(Heartbeat::Late | Heartbeat::Duplicate | Heartbeat::Backwards) = outcome {
-            prop_assert_eq!(before, subject.last(), "{}: learnt from {:?}", name, outcome);
+            // With a preset, a number that can be part of a restart begins a new silence.
+            let may_restart = name == "responsive" && outcome != Some(Heartbeat::Backwards);
+            prop_assert!(may_restart || before == subject.last(), "{}: {:?}", name, outcome);
+            prop_assert_eq!(known, knowledge(&subject), "{}: learnt from {:?}", name, outcome);
         }
         laws_hold(name, &subject, Timestamp::from_nanos(*now), threshold)?;
     }

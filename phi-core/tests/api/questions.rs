@@ -179,13 +179,13 @@ proptest! {
 
     #[test]
     fn without_polls_answers_depend_neither_on_other_peers_nor_on_earlier_questions(
-        preset in prop::sample::select(vec![Config::responsive, Config::for_interval]),
+        config in crate::settings::configs(),
         trust_after in 1..4_u32,
         steps in prop::collection::vec(
             (prop_oneof![9 => 0..1_000_u64, 1 => 0..40_000_u64], 0..3_u8, 0..15_u8, 0..80_000_u32),
             1..60,
         ),
     ) {
-        compare_with_one_peer(preset(SECOND).expect("valid").with_trust_after(trust_after), &steps);
+        compare_with_one_peer(config.with_trust_after(trust_after), &steps);
     }
 }

@@ -4,9 +4,11 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use phi_core::{Change, Peers, Phi};
+use phi_core::{Change, Config, Peers, Phi};
 use proptest::prelude::*;
 use tokio::time::{Instant, advance};
+
+use crate::settings::configs;
 
 const SECOND: Duration = Duration::from_secs(1);
 const KEYS: u8 = 4;
@@ -50,14 +52,15 @@ async fn apply(peers: &mut Peers<u8>, step: Step) -> Vec<Change<u8>> {
 }
 
 #[tokio::main(flavor = "current_thread", start_paused = true)]
-async fn compare_after_each(steps: &[Step], polls: bool) {
-    let mut peers = Peers::responsive(SECOND);
+async fn compare_after_each(steps: &[Step], polls: bool, config: Config) {
+    let mut peers = Peers::with_config(config);
     for step in steps.iter().filter(|step| polls || !matches!(step, Step::Poll)) {
         apply(&mut peers, *step).await;
         for key in 0..KEYS {
             let status = peers.status(&key, Instant::now());
             let is_up = status.is_some_and(|status| status.is_up());
             assert_eq!(is_up, peers.up().any(|other| *other == key));
+            assert!(!is_up || peers.down().all(|(other, _)| *other != key));
             assert_eq!(status.map(|status| status.phi()), peers.phi(&key));
             let down_at = status.and_then(|status| status.down_at());
             assert!(!is_up || down_at >= Some(Instant::now().into_std()), "{status:?}");
@@ -67,8 +70,8 @@ async fn compare_after_each(steps: &[Step], polls: bool) {
 
 /// Asks when each peer will be down, and then listens until all are.
 #[tokio::main(flavor = "current_thread", start_paused = true)]
-async fn compare_forecasts(steps: &[Step], preset: fn(Duration) -> Peers<u8>) {
-    let mut peers = preset(SECOND);
+async fn compare_forecasts(steps: &[Step], config: Config) {
+    let mut peers = Peers::with_config(config);
     let mut changes = apply(&mut peers, Step::Poll).await;
     for step in steps {
         changes.extend(apply(&mut peers, *step).await);
@@ -101,13 +104,13 @@ async fn compare_forecasts(steps: &[Step], preset: fn(Duration) -> Peers<u8>) {
 
 proptest! {
     #[test]
-    fn it_agrees_with_up_and_phi(steps in steps(), polls: bool) {
-        compare_after_each(&steps, polls);
+    fn it_agrees_with_up_and_phi(steps in steps(), polls: bool, config in configs()) {
+        compare_after_each(&steps, polls, config);
     }
 
     #[test]
-    fn poll_reports_a_silent_peer_exactly_at_down_at(steps in steps(), is_responsive: bool) {
-        compare_forecasts(&steps, if is_responsive { Peers::responsive } else { Peers::new });
+    fn poll_reports_a_silent_peer_exactly_at_down_at(steps in steps(), config in configs()) {
+        compare_forecasts(&steps, config);
     }
 }
 
@@ -123,7 +126,7 @@ fn a_peer_that_returns_and_falls_silent_between_two_polls_stays_down() {
         Step::Hear { key: 1 },
         Step::Wait { millis: 1_500 },
     ];
-    compare_forecasts(&steps, Peers::new);
+    compare_forecasts(&steps, Config::for_interval(SECOND).expect("valid"));
 }
 
 #[tokio::test(start_paused = true)]

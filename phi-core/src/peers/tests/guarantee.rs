@@ -16,14 +16,16 @@ fn micros(time: u64) -> Timestamp {
 /// The truth about the caller.
 #[derive(Default)]
 struct Checker {
+    /// The shortest silence.
+    hold: u64,
     last_call: u64,
     is_handling: bool,
     handled: u64,
-    /// The end of the last long gap.
-    gap_end: Option<u64>,
+    /// The end of the last long gap, and the credit that it got.
+    gap_end: Option<(u64, u64)>,
     /// Starts and ends, without the parts that count as listening.
     pauses: Vec<(u64, u64)>,
-    /// When time for changes counted as listening, and how much.
+    /// When a part of a pause counted as listening, and how much.
     credits: Vec<(u64, u64)>,
 }
 
@@ -34,17 +36,21 @@ impl Checker {
             self.handled += now - start;
             self.pauses.push((start, now));
         } else if now - start > INTERVAL {
-            let listened = self.gap_end.map_or(u64::MAX, |end| self.listened(end, start));
-            let missing = (INTERVAL * 3 / 2).saturating_sub(listened).min(now - start);
-            self.pauses.push((start, now - missing));
-            self.gap_end = Some(now);
+            let since = |(end, credit)| self.listened(end, start) - credit;
+            let listened = self.gap_end.map_or(u64::MAX, since);
+            let missing = |round: u64| round.saturating_sub(listened).min(now - start);
+            let counted = missing(INTERVAL * 3 / 2);
+            let credit = missing(self.hold / 2) - counted;
+            self.pauses.push((start, now - counted));
+            self.credits.push((now, credit));
+            self.gap_end = Some((now, credit));
         }
         self.last_call = now;
     }
 
     fn on_none(&mut self) {
         if self.handled > 0 {
-            self.credits.push((self.last_call, (self.handled / 10).min(INTERVAL * 3 / 2)));
+            self.credits.push((self.last_call, (self.handled / 10).min(self.hold / 2)));
         }
         self.handled = 0;
     }
@@ -62,15 +68,16 @@ impl Checker {
         pauses.map(|(start, end)| end - from.max(*start)).sum()
     }
 
-    /// "A pause counts as silence only after your program has listened for 3 more intervals."
+    /// "A pause counts as silence only after your program has listened for 3 more intervals, or
+    /// for your own shortest silence."
     fn silence(&self, since: u64) -> u64 {
-        let held = self.paused(since, |end| self.listened(end, self.last_call) < 3 * INTERVAL);
+        let held = self.paused(since, |end| self.listened(end, self.last_call) < self.hold);
         self.last_call.saturating_sub(since) - held
     }
 
-    /// "Once a peer is overdue, `poll` reports it within 3.1 intervals of listening."
+    /// "Once a peer is overdue, `poll` reports it within that time of listening, plus a thirtieth."
     fn is_report_due(&self, overdue: u64) -> bool {
-        overdue <= self.last_call && self.listened(overdue, self.last_call) >= INTERVAL * 31 / 10
+        overdue <= self.last_call && self.listened(overdue, self.last_call) >= self.hold * 31 / 30
     }
 }
 
@@ -87,6 +94,8 @@ struct Sender {
     since: Option<u64>,
     /// Whether it was not up, and only stale heartbeats have come since. Those bring no peer up.
     is_only_stale: bool,
+    /// Whether it was overdue at the start of a gap, before that could be known to be a pause.
+    was_overdue: bool,
 }
 
 struct Run {
@@ -104,13 +113,19 @@ struct Run {
 impl Run {
     fn new(seed: u64) -> Self {
         let mut draw = Draw(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15));
-        let fixed = |seconds| config().with_silence(SECOND * 3, SECOND * seconds).expect("legal");
-        let never = Threshold::new(1e6).expect("legal");
-        let (config, timeouts) = match seed % 4 {
-            0 => (config(), (3, 30)),
-            1 => (responsive(), (3, 30)),
-            2 => (fixed(3), (3, 3)),
-            _ => (fixed(10).with_threshold(never), (10, 10)),
+        let shortest = 3 + within(&mut draw, 0..5).pow(2);
+        let longest = shortest + within(&mut draw, 0..4).pow(3);
+        let [least, most] = [shortest, longest].map(Duration::from_secs);
+        let limited = |config: Config, threshold| {
+            let threshold = Threshold::new(threshold).expect("legal");
+            config.with_silence(least, most).expect("legal").with_threshold(threshold)
+        };
+        let (config, hold, timeouts) = match seed % 5 {
+            0 => (config(), 3, (3, 30)),
+            1 => (responsive(), 3, (3, 30)),
+            2 => (limited(config(), 1.0 + 5.0 * draw.unit()), shortest, (shortest, longest)),
+            3 => (limited(responsive(), 1.0 + 5.0 * draw.unit()), shortest, (shortest, longest)),
+            _ => (limited(config(), 1e6), shortest, (longest, longest)),
         };
         let mut table = Table::new(config);
         // With this peer, there always is one to watch.
@@ -125,14 +140,22 @@ impl Run {
                 < [0.0, 0.5, 1.0][usize::try_from(seed % 3).expect("small")],
             since: None,
             is_only_stale: false,
+            was_overdue: false,
         };
         let senders = (0..PEERS).map(&mut sender).collect();
         let timeouts = (timeouts.0 * INTERVAL, timeouts.1 * INTERVAL);
-        Self { seed, draw, table, timeouts, senders, checker: Checker::default(), now: 0, downs: 0 }
+        let checker = Checker { hold: hold * INTERVAL, ..Checker::default() };
+        Self { seed, draw, table, timeouts, senders, checker, now: 0, downs: 0 }
     }
 
     fn wait(&mut self, longest_ms: u64) {
         self.now += self.draw.bits() % (longest_ms + 1) * 1_000;
+        let Checker { last_call, is_handling, .. } = self.checker;
+        let open = if is_handling { 0 } else { (self.now - last_call).min(INTERVAL) };
+        for sender in &mut self.senders {
+            let is_overdue = |since| self.checker.silence(since) + open >= self.timeouts.0;
+            sender.was_overdue = sender.was_overdue || sender.since.is_some_and(is_overdue);
+        }
     }
 
     /// Reads at most `count` heartbeats of one connection. One in ten is lost.
@@ -156,6 +179,7 @@ impl Run {
             }
             let is_stale = sender.has_true_times && sent + self.timeouts.1 < self.checker.last_call;
             sender.is_only_stale = is_stale && !is_up;
+            sender.was_overdue = false;
             sender.since = Some(sent.max(self.checker.last_call));
         }
     }
@@ -191,14 +215,15 @@ impl Run {
         false
     }
 
-    /// Checks that a question in the first 30 intervals of a pause blames no peer either.
+    /// Checks that a question in the first 30 intervals of a pause blames no peer either. In the
+    /// first interval it cannot know of the pause, and it must not take an answer back.
     fn ask(&self) {
         if self.now - self.checker.last_call > 30 * INTERVAL {
             return;
         }
         let up: Vec<usize> = self.table.up(micros(self.now)).copied().collect();
-        let is_pause = self.checker.is_handling || self.now - self.checker.last_call > INTERVAL;
-        for key in (0..PEERS).filter(|key| is_pause && !self.may_be_down(*key)) {
+        let may_look_down = |key: usize| self.senders[key].was_overdue || self.may_be_down(key);
+        for key in (0..PEERS).filter(|key| !may_look_down(*key)) {
             assert!(up.contains(&key), "seed {}: {key} is not up at {}", self.seed, self.now);
         }
     }

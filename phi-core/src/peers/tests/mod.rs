@@ -4,8 +4,10 @@ mod callers;
 mod guarantee;
 mod lives;
 mod outages;
+mod settings;
 
 use core::assert_matches;
+use core::ops::Range;
 use core::time::Duration;
 use std::vec::Vec;
 
@@ -19,6 +21,14 @@ const SECOND: Duration = Duration::from_secs(1);
 
 fn at(millis: u64) -> Timestamp {
     Timestamp::ORIGIN.saturating_add(Duration::from_millis(millis))
+}
+
+fn seeded(seed: u64) -> Draw {
+    Draw(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15))
+}
+
+fn within(draw: &mut Draw, range: Range<u64>) -> u64 {
+    range.start + draw.bits() % (range.end - range.start)
 }
 
 fn config() -> Config {

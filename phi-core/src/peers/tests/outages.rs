@@ -1,7 +1,5 @@
 //! Goal: outages, restarts and wrong time stamps hide no later crash. Times are in ms.
 
-use core::ops::Range;
-
 use super::lives::{HOUR, punctual};
 use super::*;
 
@@ -16,14 +14,6 @@ enum Numbers {
     /// They go on in the outage, as behind a broken link.
     Skipped,
     RestartedAt(u64),
-}
-
-fn seeded(seed: u64) -> Draw {
-    Draw(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15))
-}
-
-fn within(draw: &mut Draw, range: Range<u64>) -> u64 {
-    range.start + draw.bits() % (range.end - range.start)
 }
 
 impl Program {
