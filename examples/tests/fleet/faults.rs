@@ -29,7 +29,7 @@ enum Fault {
 }
 
 pub(super) async fn run<P: Program>(seed: u64) -> Result<Worst> {
-    let mut fleet = Fleet::<P>::new(seed, |count| count / 2 + 1).await?;
+    let mut fleet = Fleet::<P>::new(seed, 5..=11, |count| count / 2 + 1).await?;
     let mut unowned = Duration::ZERO;
     for fault in [Fault::Freeze, Fault::Crash, Fault::Cut] {
         unowned = unowned.max(fleet.lose_one(fault).await.with_context(|| format!("{fault:?}"))?);
@@ -45,8 +45,9 @@ pub(super) async fn run<P: Program>(seed: u64) -> Result<Worst> {
     fleet.processes.iter().for_each(|process| fleet.network.crash(&process.cluster));
 
     // A quorum would hide it if a restarted seed did not wait for its cluster.
-    let mut fleet = Fleet::<P>::new(seed, |_| 1).await?;
+    let mut fleet = Fleet::<P>::new(seed, 5..=11, |_| 1).await?;
     fleet.restart_the_seed().await.context("restart of the seed without a quorum")?;
+    fleet.processes.iter().for_each(|process| fleet.network.crash(&process.cluster));
     Ok(Worst { unowned, overlaps })
 }
 
@@ -70,9 +71,10 @@ impl<P: Program> Fleet<P> {
 
     /// Kills a process, or lets it leave and waits for its end.
     async fn stop(&mut self, index: usize) -> Result<()> {
-        if self.rng.random_bool(0.5) {
-            return self.kill(index);
-        }
+        if self.rng.random_bool(0.5) { self.kill(index) } else { self.leave(index).await }
+    }
+
+    pub(super) async fn leave(&mut self, index: usize) -> Result<()> {
         let process = self.process(index)?;
         process.takes_steps = false;
         let cluster = process.cluster.clone();

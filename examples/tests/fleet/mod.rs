@@ -4,8 +4,10 @@
 //! `PHI_SEEDS=FIRST..END` chooses other seeds, and `--nocapture` shows the worst times.
 
 mod faults;
+mod scaling;
 
 use std::net::SocketAddr;
+use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
@@ -56,6 +58,8 @@ struct Fleet<P> {
     processes: Vec<Process<P>>,
     ticks: u32,
     losses: Losses,
+    /// For how long each shard has had no owner.
+    idle: [Duration; SHARD_COUNT as usize],
 }
 
 /// What the user has lost since the last look.
@@ -66,13 +70,19 @@ struct Losses {
     /// When a shard last had no owner, counted from the first verdict about a worker.
     unowned: Duration,
     since_verdict: Option<Duration>,
+    /// The longest time for which one shard had no owner.
+    idle: Duration,
 }
 
 impl<P: Program> Fleet<P> {
-    /// Starts 5 to 11 processes. `quorum` gets their number.
-    async fn new(seed: u64, quorum: fn(usize) -> usize) -> Result<Self> {
+    /// Starts one of these `counts` of processes. `quorum` gets their number.
+    async fn new(
+        seed: u64,
+        counts: RangeInclusive<usize>,
+        quorum: fn(usize) -> usize,
+    ) -> Result<Self> {
         let mut rng = StdRng::seed_from_u64(seed);
-        let count = 1 + rng.random_range(4..=10);
+        let count = rng.random_range(counts);
         let mut fleet = Self {
             network: Network::new(seed),
             key: phi_node::new_key()?,
@@ -82,6 +92,7 @@ impl<P: Program> Fleet<P> {
             processes: Vec::new(),
             ticks: 0,
             losses: Losses::default(),
+            idle: [Duration::ZERO; SHARD_COUNT as usize],
         };
         for index in 0..count {
             let process = fleet.start(index, None)?;
@@ -146,7 +157,11 @@ impl<P: Program> Fleet<P> {
     fn count_losses(&mut self) -> Result<()> {
         let (once, twice) = self.owned();
         let has_verdict = self.process(0)?.cluster.members().len() < self.processes.len();
-        let Losses { overlap, unowned, since_verdict } = &mut self.losses;
+        let Losses { overlap, unowned, since_verdict, idle } = &mut self.losses;
+        for (shard, time) in self.idle.iter_mut().enumerate() {
+            *time = if once >> shard & 1 == 0 { *time + TICK } else { Duration::ZERO };
+            *idle = (*idle).max(*time);
+        }
         *since_verdict = since_verdict.map(|time| time + TICK).or(has_verdict.then_some(TICK));
         if twice != 0 {
             *overlap += TICK;
@@ -177,16 +192,20 @@ pub(crate) fn run_seeds<P: Program>() -> Result<()> {
     let seeds = std::env::var("PHI_SEEDS").unwrap_or_else(|_| "0..2".to_owned());
     let (first, end) = seeds.split_once("..").context("PHI_SEEDS must be FIRST..END")?;
     let (mut unowned, mut overlaps) = (Duration::ZERO, Vec::new());
+    let mut idle = Duration::ZERO;
     for seed in first.parse()?..end.parse()? {
         // A runtime of its own ends all members of a run with it.
         let mut runtime = tokio::runtime::Builder::new_current_thread();
         let runtime = runtime.enable_time().start_paused(true).build()?;
         let worst = runtime.block_on(faults::run::<P>(seed));
         let worst = worst.with_context(|| format!("seed {seed}"))?;
+        let scaled = runtime.block_on(scaling::run::<P>(seed));
+        idle = idle.max(scaled.with_context(|| format!("scaling, seed {seed}"))?);
         unowned = unowned.max(worst.unowned);
         overlaps.extend(worst.overlaps.into_iter().filter(|overlap| !overlap.is_zero()));
     }
     println!("longest time without an owner after a verdict: {unowned:?}");
+    println!("longest time without an owner in a change of size: {idle:?}");
     println!("overlaps after the cut of a group: {overlaps:?}");
     Ok(())
 }

@@ -1,8 +1,10 @@
-"""Restarts must give no key two owners. The example `sharded_cache` is next to `PHI_SCHEDULER`."""
+"""Restarts and scaling must give no key two owners. `sharded_cache` is next to `PHI_SCHEDULER`."""
 
 import os
 import signal
+import subprocess
 import time
+from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 
 from testbed import Figures, Host, network, run, until
@@ -33,10 +35,17 @@ class Cache:
         self.process.send_signal(how)
         self.process.wait()
 
+    def set_quorum(self, quorum: int) -> None:
+        self.quorum = quorum
+        request = ("-X", "PUT", "-d", str(quorum), f"{self.url}/settings/quorum")
+        run(*self.host.prefix, "curl", "-sf", "--noproxy", "*", *request)
+
     def owned(self) -> set[int]:
         """Returns the keys for which it looks into its own entries. It has none, so that is 404."""
         keys = f"{self.url}/[1-{KEYS}]"
-        codes = run(*self.host.prefix, "curl", "-s", "--noproxy", "*", "-w", "%{http_code} ", keys)
+        command = [*self.host.prefix, "curl", "-s", "--noproxy", "*", "-w", "%{http_code} ", keys]
+        # An instance that has just ended refuses the connection, and owns nothing.
+        codes = subprocess.run(command, capture_output=True, text=True, check=False).stdout
         return {key for key, code in enumerate(codes.split()) if code == "404"}
 
 
@@ -97,4 +106,68 @@ def minority_restarts(_program: Path) -> Figures:
         return {"two_owners": (overlaps, 0)}
 
 
-OWNERS = (seed_restarts, minority_restarts)
+class Looks:
+    """Asks all instances in turn, and keeps the worst that it has seen."""
+
+    def __init__(self) -> None:
+        self.overlaps, self.idle_s = 0, 0.0
+        self.owned_at = dict.fromkeys(range(KEYS), time.monotonic())
+        self.owners: dict[int, Cache] = {}
+        # For each instance, the keys that another one has claimed while they were its own.
+        self.contested: dict[Cache, set[int]] = {}
+
+    def ask(self, cache: Cache) -> None:
+        """A key has two owners if an instance claims it before and after another one does."""
+        keys, now = cache.owned(), time.monotonic()
+        self.overlaps += bool(keys & self.contested.pop(cache, set()))
+        self.owners = {key: owner for key, owner in self.owners.items() if owner is not cache}
+        for key in keys:
+            if key in self.owners:
+                self.contested.setdefault(self.owners[key], set()).add(key)
+            self.owners[key] = cache
+            self.idle_s = max(self.idle_s, now - self.owned_at[key])
+            self.owned_at[key] = now
+
+
+def grow_and_shrink(host: Host, caches: list[Cache]) -> None:
+    """Follows the guide from three instances to five, and back."""
+    for cache in caches:
+        cache.set_quorum(3)
+        time.sleep(1)
+    for number in (3, 4):
+        caches.append(Cache(host, number, quorum=3))
+    time.sleep(5)
+    until_each_key_has_one_owner(caches)
+    for cache in caches[3:]:
+        cache.stop(signal.SIGTERM)
+    del caches[3:]
+    time.sleep(15)
+    for cache in caches:
+        cache.set_quorum(2)
+        time.sleep(1)
+
+
+def scaling(_program: Path) -> Figures:
+    """Three instances grow to five, and shrink again. Then one has too high a quorum for a while."""
+    with network(1) as bed, ThreadPoolExecutor(1) as pool:
+        caches = [Cache(bed.hosts[0], number, quorum=2) for number in range(3)]
+        until_each_key_has_one_owner(caches)
+
+        def operate() -> None:
+            grow_and_shrink(bed.hosts[0], caches)
+            for quorum in (4, 2):
+                caches[1].set_quorum(quorum)
+                time.sleep(5)
+
+        looks, operator = Looks(), pool.submit(operate)
+        while not operator.done():
+            for cache in caches.copy():
+                looks.ask(cache)
+            time.sleep(0.02)
+        operator.result()
+        idle_s = max(looks.idle_s, time.monotonic() - min(looks.owned_at.values()))
+        until_each_key_has_one_owner(caches)
+        return {"two_owners": (looks.overlaps, 0), "idle_s": (idle_s, 2)}
+
+
+OWNERS = (seed_restarts, minority_restarts, scaling)

@@ -223,7 +223,8 @@ impl Builder {
     /// **Choose more than half of the most members that can run**, such as 3 for up to five. Count
     /// the agents of `phi` in the same cluster, the extra pods of a deploy, and those that were
     /// replaced while their host was only cut off. A member that has ended counts for another 15 s,
-    /// unless its successor has its name. Raise the quorum before you add members.
+    /// unless its successor has its name. Before you add members, raise the quorum with
+    /// [`Cluster::set_quorum`].
     ///
     /// **The price:** fewer than `count` members do no work, even after graceful leaves.
     ///
@@ -232,9 +233,7 @@ impl Builder {
     /// every three intervals. [`Cluster::majority`] and the lists do not depend on the quorum.
     pub fn quorum(self, count: usize) -> Self {
         self.edit(|draft| {
-            let problem = "use more than half of the most members that can run";
-            let invalid = || Error::invalid("Builder::quorum", "0", problem);
-            draft.conditions.quorum = Some(NonZeroUsize::new(count).ok_or_else(invalid)?);
+            draft.conditions.quorum = Some(parse_quorum("Builder::quorum", count)?);
             Ok(())
         })
     }
@@ -247,8 +246,9 @@ impl Builder {
     /// false on any other member, and the others may take the work then. Each tenure begins a
     /// second later than without this, so that the others can see the service first.
     ///
-    /// **Call [`beat`](Cluster::beat) also while there is no tenure**, or none ever begins. The
-    /// piece of work in which the loop hung still finishes, so fence its writes.
+    /// **Call [`beat`](Cluster::beat) also while there is no tenure**, or none ever begins.
+    /// [`Cluster::has_quorum`] says when to offer the service. The piece of work in which the loop
+    /// hung still finishes, so fence its writes.
     pub fn tenure_needs(self, service: impl AsRef<str>) -> Self {
         let service = service.as_ref();
         self.edit(|draft| {
@@ -366,6 +366,12 @@ impl Draft {
         }
         Ok((options, Mailbox::new(self.values, self.forget_after, self.conditions)))
     }
+}
+
+/// Checks a quorum. An error names `method`.
+pub(super) fn parse_quorum(method: &str, count: usize) -> Result<NonZeroUsize, Error> {
+    let problem = "use more than half of the most members that can run";
+    NonZeroUsize::new(count).ok_or_else(|| Error::invalid(method, "0", problem))
 }
 
 /// Reads an argument of `method`.

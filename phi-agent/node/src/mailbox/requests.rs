@@ -2,6 +2,7 @@
 //! its answer without waiting for the node.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::num::NonZeroUsize;
 use std::time::Duration;
 
 use crate::engine::{Conditions, Input};
@@ -25,6 +26,7 @@ pub(crate) struct Requests {
     services: BTreeSet<Name>,
     /// The last seeds of `Cluster::set_seeds`.
     seeds: Option<Seeds>,
+    conditions: Conditions,
     is_leaving: bool,
     new: New,
 }
@@ -52,10 +54,10 @@ impl Requests {
         let new = New {
             values: Some(values.clone()),
             forget_after,
-            conditions: Some(conditions),
+            conditions: Some(conditions.clone()),
             ..New::default()
         };
-        Self { values, services: BTreeSet::new(), seeds: None, is_leaving: false, new }
+        Self { values, services: BTreeSet::new(), seeds: None, conditions, is_leaving: false, new }
     }
 
     pub(super) const fn values(&self) -> &Values {
@@ -121,6 +123,13 @@ impl Requests {
         self.new.seeds = Some(seeds.clone());
         self.seeds = Some(seeds);
         true
+    }
+
+    pub(crate) fn set_quorum(&mut self, quorum: NonZeroUsize) {
+        // Programs repeat the size that their orchestrator reports. That must not cost a count.
+        if self.conditions.quorum.replace(quorum) != Some(quorum) {
+            self.new.conditions = Some(self.conditions.clone());
+        }
     }
 
     pub(super) fn forget(&mut self, id: NodeId) {

@@ -48,6 +48,8 @@ pub(crate) struct TenureWatch {
     /// If so, it may be the only seed of a running cluster, which has not found it yet.
     has_seeds: bool,
     quorum: Option<QuorumWatch>,
+    /// Whether the majority and the quorum hold. That does not depend on the own services.
+    has_quorum: bool,
     services: BTreeSet<Name>,
     /// When to warn of a condition that fails. It is `MAX` after the warning.
     warn_at: Option<Timestamp>,
@@ -66,6 +68,7 @@ impl TenureWatch {
             admission: Admission::default(),
             has_seeds,
             quorum: None,
+            has_quorum: false,
             services: BTreeSet::new(),
             warn_at: None,
             alone_at: Timestamp::MAX,
@@ -75,7 +78,10 @@ impl TenureWatch {
     }
 
     pub(crate) fn set_conditions(&mut self, conditions: &Conditions) {
-        self.quorum = conditions.quorum.map(QuorumWatch::new);
+        match (&mut self.quorum, conditions.quorum) {
+            (Some(watch), Some(quorum)) => watch.resize(quorum),
+            (watch, quorum) => *watch = quorum.map(QuorumWatch::new),
+        }
         self.services.clone_from(&conditions.services);
         if !self.services.is_empty() {
             // The others keep this member's work until they see its services.
@@ -89,6 +95,10 @@ impl TenureWatch {
 
     pub(crate) fn has_tenure(&self) -> bool {
         self.admission.is_held()
+    }
+
+    pub(crate) const fn has_quorum(&self) -> bool {
+        self.has_quorum
     }
 
     /// Returns whether a program would take old values for those of the majority.
@@ -141,7 +151,9 @@ impl TenureWatch {
         let is_syncing = is_sought && !is_alone && !node.knows_members();
         self.alone_at = if awaits_cluster { found_by } else { Timestamp::MAX };
 
-        let meets_conditions = self.check_conditions(node, now);
+        let is_quorum_met = self.quorum.as_mut().is_none_or(|quorum| quorum.update(node, now));
+        self.has_quorum = is_eligible && is_quorum_met;
+        let meets_conditions = self.check_conditions(is_quorum_met, node, now);
         let facts = Facts {
             is_eligible: is_eligible && meets_conditions && !awaits_cluster,
             has_list: has_list && !is_syncing,
@@ -164,34 +176,34 @@ impl TenureWatch {
     }
 
     /// Returns whether all [`Conditions`] hold, and warns once if one has not for a while.
-    fn check_conditions(&mut self, node: &Node, now: Timestamp) -> bool {
-        let has_quorum = self.quorum.as_mut().is_none_or(|quorum| quorum.update(node, now));
-        let are_met = has_quorum && self.missing_service(node).is_none();
+    fn check_conditions(&mut self, is_quorum_met: bool, node: &Node, now: Timestamp) -> bool {
+        let are_met = is_quorum_met && self.missing_service(node).is_none();
         // A lost majority has a warning of its own.
         if are_met || !self.in_majority.is_held() {
             self.warn_at = None;
         } else if now >= *self.warn_at.get_or_insert(now + WARN_AFTER) {
             self.warn_at = Some(Timestamp::MAX);
-            self.warn(node);
+            self.warn(is_quorum_met, node);
         }
         are_met
     }
 
-    fn warn(&self, node: &Node) {
-        if let Some(service) = self.missing_service(node) {
-            log!(
-                warn,
-                %service,
-                "This member has no tenure, because a service that it needs is not up. Check that \
-                 its loop runs, and calls `Cluster::beat` also without a tenure"
-            );
-        } else if let Some(quorum) = &self.quorum {
+    fn warn(&self, is_quorum_met: bool, node: &Node) {
+        // The quorum comes first, because a worker removes its service without one.
+        if let Some(quorum) = self.quorum.as_ref().filter(|_| !is_quorum_met) {
             log!(
                 warn,
                 names_up = quorum.listed(),
                 quorum = quorum.size(),
                 "This member has a majority but no tenure, because too few members with different \
                  names answer it. Start more members, or check that UDP passes between them"
+            );
+        } else if let Some(service) = self.missing_service(node) {
+            log!(
+                warn,
+                %service,
+                "This member has no tenure, because a service that it needs is not up. Check that \
+                 its loop runs, and calls `Cluster::beat` also without a tenure"
             );
         }
     }

@@ -60,6 +60,13 @@ impl QuorumWatch {
         }
     }
 
+    /// Changes the size. The table must list the new one at once. The lease of the old one runs
+    /// out, so that there is time to ask more members, as when one of them goes.
+    pub(super) const fn resize(&mut self, quorum: NonZeroUsize) {
+        self.quorum = quorum;
+        self.generation = None; // counts again
+    }
+
     pub(super) const fn size(&self) -> usize {
         self.quorum.get()
     }

@@ -124,4 +124,58 @@ async fn a_small_quorum_costs_no_traffic() {
 async fn a_quorum_of_zero_is_refused() {
     let refused = Network::new(1).start(member("m0").quorum(0));
     assert_matches!(refused, Err(Error::Invalid(text)) if text.contains("Builder::quorum"));
+    let refused = Network::new(1).start(member("m0")).unwrap().set_quorum(0);
+    assert_matches!(refused, Err(Error::Invalid(text)) if text.contains("Cluster::set_quorum"));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_quorum_that_is_met_keeps_all_tenures() {
+    for (count, quorums) in [(3, [2, 3, 2]), (5, [1, 5, 3]), (13, [2, 13, 7])] {
+        let network = Network::new(1);
+        let all = start(&network, count, quorums[0]).await;
+        let before = tenures(&all);
+        for quorum in quorums {
+            all.iter().for_each(|cluster| cluster.set_quorum(quorum).unwrap());
+            pass(12_000).await;
+            assert_eq!(tenures(&all), before, "{quorum} of {count}");
+        }
+    }
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_new_quorum_that_is_not_met_ends_only_the_own_tenure() {
+    let (network, log) = (Network::new(1), Log::start());
+    let mut all = start(&network, 3, 2).await;
+    let before = tenures(&all);
+    all.push(network.start(member("worker").key(&*KEY).tenure_needs("work")).unwrap());
+    pass(2_000).await;
+    assert!(all[3].has_quorum() && all[3].tenure().is_none(), "it only lacks its service");
+
+    for cluster in &all[2..] {
+        cluster.set_quorum(5).unwrap();
+    }
+    pass(1).await;
+    assert_no_tenure(&all[2..], 11_000).await;
+    assert!(all[2..].iter().all(|cluster| cluster.has_majority() && !cluster.has_quorum()));
+    assert_eq!(log.with("names_up=4 quorum=5").len(), 2);
+
+    for cluster in &all[2..] {
+        cluster.set_quorum(4).unwrap();
+    }
+    assert!(wait_for_tenures(&all[..3]).await < 500);
+    assert_eq!(tenures(&all[..2]), before[..2]);
+    assert_no_tenure(&all[3..], 3_000).await; // the service is still needed
+
+    all[0].leave().await.unwrap();
+    assert!(!all[0].has_quorum());
+    assert_matches!(all[0].set_quorum(2), Err(Error::Ended));
+}
+
+#[tokio::test(start_paused = true)]
+async fn a_member_without_a_majority_has_no_quorum() {
+    let network = Network::new(1);
+    let all = start(&network, 3, 1).await;
+    network.cut([&all[2]]);
+    pass(4_000).await;
+    assert_eq!(all.iter().map(Cluster::has_quorum).collect::<Vec<_>>(), [true, true, false]);
 }
