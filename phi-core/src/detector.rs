@@ -353,8 +353,8 @@ impl Detector<Responsive> {
     /// that if the peer was down, and silent for more than 10 intervals.
     ///
     /// A peer that is up stays up when it restarts its [numbers](Self::heartbeat_seq) at 0 or 1.
-    /// If it is already down, and its last life had fewer than 32 heartbeats, it comes up later than
-    /// with `Peers`: only when it has passed its old numbers.
+    /// If it is already down, and its last life had fewer than 32 heartbeats, it comes up later
+    /// than with `Peers`: only when it has passed its old numbers.
     #[must_use]
     pub fn down_at(&self) -> Timestamp {
         self.deadline(Threshold::PRESET).max(self.suspicious_from(self.model.interval()))

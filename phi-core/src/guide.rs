@@ -35,8 +35,8 @@
 //!
 //! - The start of the gap counts, until it is long enough for a pause. A peer that becomes overdue
 //!   in that time stays unavailable until its next heartbeat, although `poll` reports it later.
-//! - The rest of the gap is a pause. But after 30 intervals of the peer, or of the settings if those
-//!   are shorter, the whole gap counts, because your program may have stopped polling.
+//! - The rest of the gap is a pause. But after 30 intervals of the peer, or of the settings if
+//!   those are shorter, the whole gap counts, because your program may have stopped polling.
 //!
 //! So poll before you ask if a pause can be longer than that. Such a poll makes peers available
 //! again without a heartbeat. So can your first poll, if a pause came before it.

@@ -30,7 +30,7 @@ pub enum Heartbeat {
 impl Heartbeat {
     /// Returns true if this heartbeat ended the silence, so that a new silence begins. That needs a
     /// newer number and a time that did not go backwards. With [`Responsive`](crate::Responsive),
-    /// a [possible restart](crate::Detector::heartbeat_seq) also begins a silence, but returns false.
+    /// a [possible restart](crate::Detector::heartbeat_seq) begins a silence too, and gives false.
     #[must_use]
     pub const fn is_accepted(&self) -> bool {
         match self {

@@ -148,7 +148,7 @@ def grow_and_shrink(host: Host, caches: list[Cache]) -> None:
 
 
 def scaling(_program: Path) -> Figures:
-    """Three instances grow to five, and shrink again. Then one has too high a quorum for a while."""
+    """Three instances grow to five, and shrink again. Then one gets too high a quorum."""
     with network(1) as bed, ThreadPoolExecutor(1) as pool:
         caches = [Cache(bed.hosts[0], number, quorum=2) for number in range(3)]
         until_each_key_has_one_owner(caches)

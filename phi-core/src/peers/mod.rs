@@ -366,7 +366,7 @@ impl<K: Clone + Eq + Hash> Peers<K> {
     ///
     /// Each comes with the time of its last heartbeat, or `None` if it never spoke. A peer stays in
     /// this list until it is removed, [forgotten](crate::guide#when-a-peer-is-down) or
-    /// [up](Self::up). A heartbeat can bring it up before the next poll, so no peer is in both lists.
+    /// [up](Self::up). A heartbeat can bring it up before the next poll. No peer is in both lists.
     pub fn down(&self) -> impl Iterator<Item = (&K, Option<Instant>)> {
         let down = self.table.down(self.now());
         down.map(|(key, heard)| (key, heard.map(|at| self.clock.instant(at))))
