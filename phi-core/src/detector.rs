@@ -212,8 +212,8 @@ impl<M: Model> Detector<M> {
                 let is_paced = now.saturating_since(self.last).get() >= interval.get() / 2;
                 paced.saturating_add(is_paced.into())
             }
-            _ if self.numbers.may_be_restart(seq) => 1,
-            _ => return false,
+            _ if !self.numbers.may_be_restart(seq) => return false,
+            Silence::Interval | Silence::Credited | Silence::Resumed => 1,
         };
         self.last = self.last.max(now);
         self.silence = Silence::Restarting { number, paced };

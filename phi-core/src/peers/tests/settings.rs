@@ -12,6 +12,7 @@ const SEEDS: Range<u64> = 1..401;
 const FASTEST: u64 = 1_000;
 
 /// A peer that is punctual, except for one stall that its shortest silence tolerates.
+#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 struct Sender {
     interval: u64,
     /// When its next unread heartbeat is due.
@@ -23,6 +24,19 @@ struct Sender {
     /// Whether a heartbeat was read since the last question.
     is_heard: bool,
     is_reported: bool,
+}
+
+impl Sender {
+    /// Returns when its next unread heartbeat was sent, if there is one at `now`.
+    fn receive(&mut self, now: u64) -> Option<u64> {
+        let sent = if self.stall.contains(&self.next) { self.stall.end } else { self.next };
+        if sent > now.min(self.crash) {
+            return None;
+        }
+        self.next += self.interval;
+        self.is_heard = true;
+        Some(sent)
+    }
 }
 
 struct Run {
@@ -113,25 +127,14 @@ impl Run {
         }
     }
 
-    fn read(&mut self) {
-        let now = self.time(self.now);
-        for (key, sender) in self.senders.iter_mut().enumerate() {
-            loop {
-                let is_stalled = sender.stall.contains(&sender.next);
-                let sent = if is_stalled { sender.stall.end } else { sender.next };
-                if sent > self.now.min(sender.crash) {
-                    break;
-                }
-                if sender.has_true_times {
-                    self.table.heartbeat_at(key, None, Timestamp::from_nanos(sent * self.unit_ns));
-                } else {
-                    self.table.heartbeat(key, None, now);
-                }
-                sender.next += sender.interval;
-                sender.is_heard = true;
+    fn read(&mut self, key: usize) {
+        while let Some(sent) = self.senders[key].receive(self.now) {
+            if self.senders[key].has_true_times {
+                self.table.heartbeat_at(key, None, self.time(sent));
+            } else {
+                self.table.heartbeat(key, None, self.time(self.now));
             }
         }
-        self.ask();
     }
 
     fn poll(&mut self) {
@@ -151,7 +154,8 @@ impl Run {
         while self.now < end {
             self.wait(gap);
             self.poll();
-            self.read();
+            (0..self.senders.len()).for_each(|key| self.read(key));
+            self.ask();
             self.poll();
         }
     }
@@ -186,37 +190,39 @@ fn pauses_blame_no_live_peer_and_revive_no_dead_one() {
 /// `down_at` names: a peer that is down after a short life.
 #[test]
 fn a_detector_is_down_when_peers_says_so() {
-    let mut restarts = 0;
-    for seed in SEEDS {
-        let mut draw = seeded(seed);
-        let interval = Duration::from_micros(1 << within(&mut draw, 10..26));
-        let config = Config::responsive(interval).expect("legal").with_pause_detection(false);
-        let (mut table, mut now) = (Table::new(config), Timestamp::ORIGIN);
-        let mut detector = Detector::new(Responsive::new(interval).expect("legal"), now);
-        let (first, loss) = (within(&mut draw, 0..2), draw.unit().powi(3) / 5.0);
-        'lives: for _ in 0..6 {
-            let length = 4 + within(&mut draw, 0..8).pow(3);
-            for number in first..first + length {
-                let stalls = number > 35 && number % 50 == 40;
-                let longest = if stalls { 15.0 } else { 0.4 };
-                now = now.saturating_add(interval.mul_f64(0.8 + longest * draw.unit()));
-                if number > first + 3 && number + 1 < first + length && draw.unit() < loss {
-                    continue;
-                }
-                let is_down = now >= detector.down_at();
-                if is_down && number < 35 {
-                    break 'lives;
-                }
-                if is_down && detector.elapsed(now) > interval * 10 {
-                    detector.resume(detector.last());
-                }
-                detector.heartbeat_seq(number, now);
-                table.heartbeat((), Some(number), now);
-                let down_at = table.question(&(), now).and_then(|question| question.down_at());
-                assert_eq!(down_at, Some(detector.down_at()), "seed {seed}, number {number}");
+    let lives: usize = SEEDS.map(compare_with_detector).sum();
+    assert!(lives > 5 * SEEDS.count(), "only {lives} lives were checked");
+}
+
+/// Returns how many lives were compared.
+fn compare_with_detector(seed: u64) -> usize {
+    const LIVES: usize = 6;
+    let mut draw = seeded(seed);
+    let interval = Duration::from_micros(1 << within(&mut draw, 10..26));
+    let config = Config::responsive(interval).expect("legal").with_pause_detection(false);
+    let (mut table, mut now) = (Table::new(config), Timestamp::ORIGIN);
+    let mut detector = Detector::new(Responsive::new(interval).expect("legal"), now);
+    let (first, loss) = (within(&mut draw, 0..2), draw.unit().powi(3) / 5.0);
+    for life in 0..LIVES {
+        let length = 4 + within(&mut draw, 0..8).pow(3);
+        for number in first..first + length {
+            let longest = if number % 50 == 40 { 15.0 } else { 0.4 };
+            now = now.saturating_add(interval.mul_f64(0.8 + longest * draw.unit()));
+            if number > first + 3 && number + 1 < first + length && draw.unit() < loss {
+                continue;
             }
-            restarts += 1;
+            let is_down = now >= detector.down_at();
+            if is_down && number < 35 {
+                return life;
+            }
+            if is_down && detector.elapsed(now) > interval * 10 {
+                detector.resume(detector.last());
+            }
+            detector.heartbeat_seq(number, now);
+            table.heartbeat((), Some(number), now);
+            let down_at = table.question(&(), now).and_then(|question| question.down_at());
+            assert_eq!(down_at, Some(detector.down_at()), "seed {seed}, number {number}");
         }
     }
-    assert!(restarts > 5 * SEEDS.count(), "only {restarts} restarts were checked");
+    LIVES
 }

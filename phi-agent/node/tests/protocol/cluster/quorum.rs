@@ -135,7 +135,7 @@ async fn a_new_quorum_that_is_met_keeps_all_tenures() {
         let all = start(&network, count, quorums[0]).await;
         let before = tenures(&all);
         for quorum in quorums {
-            all.iter().for_each(|cluster| cluster.set_quorum(quorum).unwrap());
+            all.iter().try_for_each(|cluster| cluster.set_quorum(quorum)).unwrap();
             pass(12_000).await;
             assert_eq!(tenures(&all), before, "{quorum} of {count}");
         }
