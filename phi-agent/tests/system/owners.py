@@ -1,8 +1,10 @@
 """Restarts and scaling must give no key two owners. `sharded_cache` is next to `PHI_SCHEDULER`."""
 
+import ctypes
 import os
+import re
 import signal
-import subprocess
+import socket
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -42,11 +44,26 @@ class Cache:
 
     def owned(self) -> set[int]:
         """Returns the keys for which it looks into its own entries. It has none, so that is 404."""
-        keys = f"{self.url}/[1-{KEYS}]"
-        command = [*self.host.prefix, "curl", "-s", "--noproxy", "*", "-w", "%{http_code} ", keys]
-        # An instance that has just ended refuses the connection, and owns nothing.
-        codes = subprocess.run(command, capture_output=True, text=True, check=False).stdout
-        return {key for key, code in enumerate(codes.split()) if code == "404"}
+        # All requests go out at once. One round trip for each would take a second on a busy host.
+        requests = [f"GET /{key + 1} HTTP/1.1\r\nHost: cache\r\n" for key in range(KEYS)]
+        text = "\r\n".join(requests) + "Connection: close\r\n\r\n"
+        with ThreadPoolExecutor(1) as pool, pool.submit(self.new_socket).result() as connection:
+            try:
+                connection.connect(("127.0.0.1", int(self.url.rpartition(":")[2])))
+                connection.sendall(text.encode())
+                answers = connection.makefile().read()
+            except ConnectionError:
+                return set()  # it has just ended
+        codes = re.findall(r"HTTP/1.1 (\d+)", answers)
+        return {key for key, code in enumerate(codes) if code == "404"}
+
+    def new_socket(self) -> socket.socket:
+        """Moves the calling thread into the host's network, where the socket then stays."""
+        with Path("/run/netns", self.host.namespace).open() as namespace:
+            # `os.setns` needs Python 3.12.
+            if ctypes.CDLL(None, use_errno=True).setns(namespace.fileno(), 0) != 0:
+                raise OSError(ctypes.get_errno(), "cannot enter the host's network")
+        return socket.socket()
 
 
 def until_each_key_has_one_owner(caches: list[Cache]) -> None:
@@ -163,7 +180,7 @@ def scaling(_program: Path) -> Figures:
         while not operator.done():
             for cache in caches.copy():
                 looks.ask(cache)
-            time.sleep(0.02)
+            time.sleep(0.1)
         operator.result()
         idle_s = max(looks.idle_s, time.monotonic() - min(looks.owned_at.values()))
         until_each_key_has_one_owner(caches)
