@@ -97,7 +97,7 @@ impl Sums {
             up_share_min: share(up, known + unknown),
             up_share_max: share(up + unknown, known + unknown),
             job: self.is_job(),
-            timeline: self.steps.iter().zip(steps(period)).map(step).collect(),
+            timeline: self.steps.iter().zip(steps(period, 0)).map(step).collect(),
         }
     }
 
@@ -117,7 +117,15 @@ impl Sums {
     fn add_parts(&mut self, piece: Period, period: Period, add: impl Fn(&mut Times, Period)) {
         let Some(inside) = period.part(piece.since, piece.until) else { return };
         add(&mut self.total, inside);
-        for (times, step) in self.steps.iter_mut().zip(steps(period)) {
+        if self.steps.is_empty() {
+            return;
+        }
+        // Most pieces touch only a few steps.
+        let elapsed = (inside.since - period.since) * STEPS;
+        let first = elapsed.as_millis() / period.length().as_millis();
+        let first = u32::try_from(first).unwrap_or(STEPS);
+        let touched = steps(period, first).take_while(|step| step.since < inside.until);
+        for (times, step) in self.steps.iter_mut().skip(first as usize).zip(touched) {
             if let Some(part) = step.part(inside.since, inside.until) {
                 add(times, part);
             }
@@ -144,7 +152,8 @@ impl Times {
     }
 }
 
-fn steps(period: Period) -> impl Iterator<Item = Period> {
+/// Returns the steps of a timeline from the number `first` on.
+fn steps(period: Period, first: u32) -> impl Iterator<Item = Period> {
     let begin = move |step: u32| period.since + period.length() * step / STEPS;
-    (0..STEPS).map(move |step| Period { since: begin(step), until: begin(step + 1) })
+    (first..STEPS).map(move |step| Period { since: begin(step), until: begin(step + 1) })
 }
