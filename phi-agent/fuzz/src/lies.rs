@@ -8,9 +8,10 @@ use arbitrary::Arbitrary;
 use phi_node::ident::{Incarnation, Name, NodeId};
 use phi_node::internal::ident::SessionId;
 use phi_node::internal::wire::{
-    Accusation, Ack, Challenge, Cookie, Digest, Echo, Gossip, Grounds, Heartbeat, Hello, Identity,
-    Interval, Join, Labels, Leave, LeaveAck, LeaveToken, List, Message, Page, Presence, Probe,
-    Pull, Query, Refusal, Refused, Relay, Report, Rumor, SentAt, SessionToken, Sight, Span,
+    Accusation, Ack, Address, AddressNote, Challenge, Cookie, Digest, Echo, Gossip, Grounds,
+    Heartbeat, Hello, Identity, Interval, Introduction, Join, Labels, Leave, LeaveAck, LeaveToken,
+    List, Lookup, Message, Page, Presence, Probe, Pull, Query, Refusal, Refused, Relay,
+    RelayedVouch, Report, Rumor, Rumors, SentAt, SessionToken, SharedProof, Sight, Span, Version,
     Welcome, WireState,
 };
 
@@ -126,10 +127,15 @@ impl Lie {
         let (incarnation, subject) = (self.life.get(), self.about.id());
         let accused = self.accused.map(Life::get);
         let (sent, stall) = (SentAt(self.time.span()), self.time.span());
-        let rumors = List::first_of(self.news.iter().map(News::rumor));
+        let age = self.time.span().get();
+        let members = usize::from(self.about.number());
+        let proof = accused.map(|_| SharedProof { members, age, arrived: Some(age) });
+        let rumors = Rumors::first_of(self.news.iter().map(News::rumor));
         let session_token = SessionToken(self.number.get().to_be_bytes());
         match self.kind {
-            Kind::Hello => Message::Hello(Hello { cluster: cluster(), padding: [0; 16] }),
+            Kind::Hello => {
+                Message::Hello(Hello { cluster: cluster(), is_joiner: accused.is_some() })
+            }
             Kind::Challenge => Message::Challenge(Challenge { cookie }),
             Kind::Join => {
                 let (challenge, identity) = (Cookie([1; 16]), self.identity());
@@ -146,11 +152,11 @@ impl Lie {
             Kind::Welcome => Message::Welcome(Welcome {
                 cookie,
                 session_token,
+                version: Version(self.about.0),
                 identity: self.identity(),
                 runs_for: self.time.span(),
                 accused,
                 seen_at: self.about.addr(),
-                table: Digest::default(),
             }),
             Kind::Refused(reason) => {
                 let reason = match reason % 4 {
@@ -171,6 +177,7 @@ impl Lie {
                 stall,
                 hello,
                 table: 0,
+                proof,
                 rumors,
             }),
             Kind::Leave { returns } => {
@@ -178,14 +185,21 @@ impl Lie {
                 Message::Leave(Leave { incarnation, back_within, leave_token: LeaveToken([0; 16]) })
             }
             // More variants of `Kind` would change the meaning of every input in the corpus.
-            Kind::Relay if accused.is_some() => {
-                Message::Query(Query { incarnation, subject, padding: [0; Query::PADDING] })
+            Kind::Relay if accused.is_some() => Message::Query(Query { incarnation, subject }),
+            Kind::Pull if accused.is_some() => {
+                Message::Introduction(Introduction { incarnation, joiner: self.about.addr() })
+            }
+            Kind::Page if self.news.is_empty() => {
+                let note = AddressNote::Translated(self.about.addr());
+                Message::Address(Address { incarnation, note })
             }
             Kind::LeaveAck if accused.is_some() => Message::Report(self.report()),
             Kind::LeaveAck => Message::LeaveAck(LeaveAck { incarnation }),
             Kind::Gossip => Message::Gossip(Gossip { incarnation, rumors }),
             Kind::Probe => Message::Probe(Probe { subject, incarnation, sent, accused, rumors }),
-            Kind::Ack => Message::Ack(Ack { incarnation, echo: sent, stall, accused, rumors }),
+            Kind::Ack => {
+                Message::Ack(Ack { incarnation, echo: sent, stall, accused, proof, rumors })
+            }
             Kind::Relay => Message::Relay(Relay { incarnation, subject }),
             Kind::Pull => Message::Pull(Pull { incarnation, table: Digest::default() }),
             Kind::Page => {
@@ -237,6 +251,11 @@ impl News {
                 },
             }),
             4 => Rumor::Retraction { subject: id, round },
+            5 if self.kind >= 128 => {
+                let (start, hops) = (incarnation.start, self.addr.0);
+                Rumor::RelayedVouch(RelayedVouch { subject: id, start, age, heard: age, hops })
+            }
+            6 if self.kind >= 128 => Rumor::Lookup(Lookup::Member(id)),
             5 => Rumor::Vouch { subject: id, incarnation, age, heard: Some(age) },
             6 => Rumor::Notice { id, incarnation },
             _ => Rumor::Found {
@@ -260,6 +279,8 @@ impl News {
             placed: incarnation,
             wire_state: self.wire_state(),
             lasted: self.number.span(),
+            is_single_source: self.kind & 64 != 0,
+            has_expired: self.kind & 128 != 0,
             cause: None,
         }
     }

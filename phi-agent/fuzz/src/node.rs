@@ -10,7 +10,7 @@ use std::time::Duration;
 use arbitrary::Arbitrary;
 use phi_node::internal::ident::SessionId;
 use phi_node::internal::proto::{Config, MembersMax, Memory};
-use phi_node::internal::wire::{Cookie, Datagram, Envelope, Kind, Message, SessionToken, VERSION};
+use phi_node::internal::wire::{Cookie, Datagram, Envelope, Kind, MAGIC, Message, SessionToken};
 
 use crate::lies::{HOSTS, Host, Lie, News};
 use crate::test_network::{Net, addr, config, id};
@@ -195,7 +195,7 @@ impl Stage {
         let Some(session) = self.net.sessions.get(&from.addr()) else { return };
         let (session, session_token) =
             (session.to_bits().to_be_bytes(), session_token(&self.net, from, to));
-        let header = &[VERSION, kind, 0, 0, 0, 0][..];
+        let header = &[MAGIC, kind, 0, 0, 0, 0][..];
         let bytes = [header, &session, &[0; 8], body, &session_token.0].concat();
         self.net.deliver(to.number(), from.addr(), &bytes);
     }

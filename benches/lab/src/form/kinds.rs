@@ -4,12 +4,13 @@ use anyhow::{Context as _, Result};
 
 use crate::tool;
 
+/// Probes and acks have one number in each version of the format, so that a run can compare releases.
 const RULES: &str = "table ip kinds {
 counter probes {}
 counter records {}
 chain output {
 type filter hook output priority 0
-meta l4proto udp @th,64,16 { 0xf10a, 0xf10b } counter name probes
+meta l4proto udp @th,64,16 { 0xf10a, 0xf10b, 0xf115, 0xf116 } counter name probes
 meta l4proto udp @th,64,16 0xf111 counter name records
 }
 }

@@ -244,6 +244,16 @@ pub const fn explain_refusal(reason: Refusal) -> (&'static str, &'static str) {
             "remove the state directory to start as a new member, and run `phi forget` for the old \
              one if it stays listed",
         ),
+        Refusal::OlderProtocol => (
+            "it runs an older version of phi, whose protocol this agent no longer speaks",
+            "upgrade that host. The changelog names the versions that a rolling upgrade must not \
+             skip",
+        ),
+        Refusal::NewerProtocol => (
+            "it runs a newer version of phi, which no longer speaks the protocol of this agent",
+            "upgrade this host. The changelog names the versions that a rolling upgrade must not \
+             skip",
+        ),
         Refusal::UnknownKey => (
             "it uses a key that this agent lacks",
             "if both belong to one cluster, copy the key file to this host, and reload the agent",

@@ -54,11 +54,8 @@ pub(super) fn layers_with_met(count: u16, met: usize) -> (Membership, Transport)
 }
 
 pub(super) fn meet(id: NodeId, members: &mut Membership) {
-    members.meet(
-        id,
-        SessionTokens { shown: SessionToken::default(), expected: SessionToken::default() },
-        NOW,
-    );
+    let (shown, expected) = (SessionToken::default(), SessionToken::default());
+    members.meet(id, SessionTokens { shown, expected, version: wire::Version::NEWEST }, NOW);
 }
 
 /// Takes all outputs. Returns the messages and the events.

@@ -16,7 +16,7 @@ pub enum DropReason {
     Short,
     /// Longer than any datagram of this protocol.
     Oversize,
-    /// Another protocol, or another version of this one.
+    /// Another protocol, or a version of this one that this node does not speak.
     Version,
     /// An unknown kind of message.
     Kind,
@@ -60,6 +60,8 @@ pub enum DropReason {
     Overtaken,
     /// More requests than this node handles at a time.
     Busy,
+    /// A rumor that only a later release knows. The rest of its datagram is used.
+    UnknownRumor,
 }
 
 impl DropReason {
@@ -90,6 +92,7 @@ impl DropReason {
         Self::Gone,
         Self::Overtaken,
         Self::Busy,
+        Self::UnknownRumor,
     ];
 
     /// Returns what a joining node is told that was dropped for this reason. For some it is told
@@ -172,7 +175,7 @@ mod tests {
         let names: Vec<String> = DropReason::ALL.iter().map(ToString::to_string).collect();
         let published = "short oversize version kind unknown-key unopened replayed body \
             own-session unproven foreign-session unsolicited proof foreign-cluster stale duplicate \
-            late same-identity table-full leaving unknown gone overtaken busy";
+            late same-identity table-full leaving unknown gone overtaken busy unknown-rumor";
         assert_eq!(names.join(" "), published);
     }
 }

@@ -9,9 +9,10 @@ use super::ciphers::Ciphers;
 use super::key::Key;
 use super::ring::Ring;
 use crate::ident::{KeyId, SessionId};
+use crate::wire::codec::{self, Encoded};
 use crate::wire::{
-    DATAGRAM_BYTES_MAX, EncodeError, Envelope, HEADER_LEN, Header, Kind, Message, RECORDS,
-    SEAL_BYTES, SessionToken,
+    DATAGRAM_BYTES_MAX, EncodeError, Envelope, HEADER_LEN, Header, Kind, Message, SEAL_BYTES,
+    SessionToken, Version,
 };
 
 /// The session, the keys and the last sequence of a process.
@@ -36,6 +37,16 @@ pub struct Receiver {
     pub key: Option<KeyId>,
     /// What the sender shows the receiver in plaintext.
     pub session_token: SessionToken,
+    /// The version of the format that the two use.
+    pub version: Version,
+}
+
+impl Receiver {
+    /// Returns a receiver with which the sender has not agreed on anything yet.
+    #[must_use]
+    pub fn in_handshake(session: SessionId, key: Option<KeyId>) -> Self {
+        Self { session, key, session_token: SessionToken::default(), version: Version::NEWEST }
+    }
 }
 
 /// A datagram did not open: it was damaged, forged, or sealed for another process.
@@ -80,8 +91,9 @@ impl Sealer {
     /// [`EncodeError`] if the message is too long.
     #[expect(clippy::needless_pass_by_value, reason = "a message is sent only once")]
     pub fn seal(&mut self, message: Message, to: &Receiver) -> Result<Vec<u8>, EncodeError> {
-        let (kind, body) = (message.kind(), message.encode_body().map_err(|_| EncodeError)?);
-        self.seal_body((kind, kind as u8), &body, to)
+        let Encoded { code, bytes } =
+            codec::encode(&message, to.version).map_err(|_| EncodeError)?;
+        self.seal_body((message.kind(), code), &bytes, to)
     }
 
     /// The same for the body of a datagram with records.
@@ -90,12 +102,12 @@ impl Sealer {
         body: &[u8],
         to: &Receiver,
     ) -> Result<Vec<u8>, EncodeError> {
-        self.seal_body((Kind::Page, RECORDS), body, to)
+        self.seal_body((Kind::Records, Kind::Records as u8), body, to)
     }
 
     fn seal_body(
         &mut self,
-        (kind, number): (Kind, u8),
+        (kind, code): (Kind, u8),
         body: &[u8],
         to: &Receiver,
     ) -> Result<Vec<u8>, EncodeError> {
@@ -109,7 +121,7 @@ impl Sealer {
         let key = wanted.unwrap_or_else(|| self.ring.sealing());
         let header = Header { kind, key, session, sequence };
         let mut bytes = Vec::with_capacity(len);
-        bytes.extend_from_slice(&header.to_bytes_as(number));
+        bytes.extend_from_slice(&header.to_bytes_as(code));
         bytes.extend_from_slice(body);
         let Some(held) = self.ring.get(key) else {
             if !kind.is_handshake() {
@@ -118,7 +130,7 @@ impl Sealer {
             return Ok(bytes);
         };
         let body = bytes.get_mut(HEADER_LEN..).unwrap_or_default();
-        let known = associated_data(header, number, to.session);
+        let known = associated_data(header, code, to.session);
         let seal = |cipher: &Aes256GcmSiv| {
             cipher.encrypt_inout_detached(&nonce(sequence), &known, body.into())
         };
@@ -135,15 +147,6 @@ impl Sealer {
     ///
     /// [`Unopened`] if it was not sealed for this process with a key of the ring.
     pub fn open<'a>(&mut self, envelope: &Envelope<'a>) -> Result<Cow<'a, [u8]>, Unopened> {
-        self.open_as(envelope, envelope.header.kind as u8)
-    }
-
-    /// The same, with the number of the kind as it was on the wire.
-    pub(crate) fn open_as<'a>(
-        &mut self,
-        envelope: &Envelope<'a>,
-        kind: u8,
-    ) -> Result<Cow<'a, [u8]>, Unopened> {
         let header = envelope.header;
         if header.key == KeyId::PLAINTEXT {
             return Ok(Cow::Borrowed(envelope.body));
@@ -151,7 +154,7 @@ impl Sealer {
         let key = self.ring.get(header.key).ok_or(Unopened)?;
         let (body, tag) = envelope.body.split_last_chunk::<SEAL_BYTES>().ok_or(Unopened)?;
         let mut body = body.to_vec();
-        let known = associated_data(header, kind, self.session);
+        let known = associated_data(header, envelope.code, self.session);
         let (nonce, tag) = (nonce(header.sequence), Tag::from(*tag));
         let open = |cipher: &Aes256GcmSiv| {
             cipher.decrypt_inout_detached(&nonce, &known, body.as_mut_slice().into(), &tag)
@@ -169,11 +172,11 @@ fn cipher(key: &Key, session: SessionId) -> Aes256GcmSiv {
 }
 
 /// Returns what the tag protects next to the body: the header and the receiver.
-fn associated_data(header: Header, kind: u8, receiver: SessionId) -> [u8; HEADER_LEN + 16] {
+fn associated_data(header: Header, code: u8, receiver: SessionId) -> [u8; HEADER_LEN + 16] {
     // The receiver of a Hello is not known yet.
     let receiver = if header.kind == Kind::Hello { 0 } else { receiver.to_bits() };
     let mut data = [0; HEADER_LEN + 16];
-    let bytes = header.to_bytes_as(kind).into_iter().chain(receiver.to_be_bytes());
+    let bytes = header.to_bytes_as(code).into_iter().chain(receiver.to_be_bytes());
     data.iter_mut().zip(bytes).for_each(|(place, byte)| *place = byte);
     data
 }
@@ -204,11 +207,11 @@ mod tests {
     }
 
     fn to(byte: u8) -> Receiver {
-        Receiver { session: session(byte), key: None, session_token: SessionToken::default() }
+        Receiver::in_handshake(session(byte), None)
     }
 
     fn hello() -> Message {
-        Message::Hello(Hello { cluster: "phi".parse().expect("a name"), padding: [0; 16] })
+        Message::Hello(Hello { cluster: "phi".parse().expect("a name"), is_joiner: false })
     }
 
     fn leave_ack() -> Message {
@@ -251,7 +254,10 @@ mod tests {
         let opens = |sealer: &mut Sealer, bytes: &[u8]| {
             let envelope = Envelope::parse(bytes).expect("legal");
             let body = sealer.open(&envelope).ok()?;
-            Message::decode_body(envelope.header.kind, &body).ok()
+            let codec::Body::Message(message) = codec::decode(envelope.code, &body).ok()? else {
+                return None;
+            };
+            Some(message)
         };
         let mut sender = sealer(0x11);
         let sealed = sender.seal(leave_ack(), &to(0x22)).expect("short");

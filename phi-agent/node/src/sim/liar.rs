@@ -15,7 +15,7 @@ use crate::ident::{Incarnation, KeyId, NodeId, SessionId};
 use crate::wire::{
     Accusation, Ack, Cookie, Datagram, Envelope, Gossip, Grounds, Header, Interval, Kind, Labels,
     Leave, LeaveAck, LeaveToken, List, Message, Page, Presence, Probe, Refusal, Refused, Rumor,
-    SentAt, SessionToken, Span, WireState,
+    Rumors, SentAt, SessionToken, Span, WireState,
 };
 
 /// The first sequence number of a liar. The numbers of its own process are far below.
@@ -129,14 +129,15 @@ impl Liar {
                 incarnation: own,
                 sent: SentAt(Span::default()),
                 accused,
-                rumors: List::default(),
+                rumors: Rumors::default(),
             }),
             1 => Message::Ack(Ack {
                 incarnation: own,
                 echo: SentAt(Span::of(Duration::from_micros(self.rng.bits() >> 20))),
                 stall: Span::MAX,
                 accused: Some(later(receiver.incarnation)),
-                rumors: List::default(),
+                proof: None,
+                rumors: Rumors::default(),
             }),
             2 => self.gossip(later(own), Vec::new()),
             3 => Message::Leave(graceful_leave(about.incarnation)),
@@ -157,7 +158,7 @@ impl Liar {
 
     #[expect(clippy::unused_self, reason = "beside the other lies")]
     fn gossip(&self, incarnation: Incarnation, rumors: Vec<Rumor>) -> Message {
-        Message::Gossip(Gossip { incarnation, rumors: List::first_of(rumors) })
+        Message::Gossip(Gossip { incarnation, rumors: Rumors::first_of(rumors) })
     }
 
     /// Returns a false rumor about a member: it is dead, accused, no longer accused, heard just
@@ -216,6 +217,8 @@ impl Liar {
             placed: Incarnation::of_start(1),
             wire_state: WireState::Alive,
             lasted: Span::default(),
+            is_single_source: false,
+            has_expired: false,
             cause: None,
         })
     }

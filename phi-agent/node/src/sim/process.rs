@@ -24,7 +24,7 @@ use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Verdict, Who};
 use crate::services::{Beat, BootId, Calendar, OwnCheck, Saved, ServiceEvent, services_of};
 use crate::wire::service::{Service, ServiceReason};
-use crate::wire::{HEADER_LEN, Header, Kind, Labels};
+use crate::wire::{HEADER_LEN, Header, Kind, Labels, codec};
 
 /// The bytes that a seal adds to a datagram in plaintext: the AEAD tag, in place of a session
 /// token.
@@ -65,11 +65,11 @@ pub(super) fn below(roll: u64, end: usize) -> usize {
 
 /// Returns whether a datagram has a page of a table, or records.
 pub(super) fn is_repair(bytes: &[u8]) -> bool {
-    Header::parse_any(bytes).is_ok_and(|header| header.kind == Kind::Page)
+    Header::parse(bytes).is_ok_and(|header| matches!(header.kind, Kind::Page | Kind::Records))
 }
 
 fn is_sealed(bytes: &[u8]) -> bool {
-    Header::parse_any(bytes).is_ok_and(|header| header.key.is_key())
+    Header::parse(bytes).is_ok_and(|header| header.key.is_key())
 }
 
 /// Returns the ring with the keys that have these numbers. 0 is plaintext.
@@ -258,7 +258,10 @@ impl Process {
         (arrived, now): (Timestamp, Timestamp),
         outputs: &mut Outputs,
     ) {
+        let versions = self.node().config().versions;
         let input = match packet {
+            // This code reads all versions, but the older release that it plays does not.
+            Packet::Datagram(bytes) if !codec::is_known_in(versions, bytes) => return,
             Packet::Datagram(bytes) => Input::Node(proto::Input::Datagram { from, arrived, bytes }),
             Packet::Unreachable(quoted) => {
                 Input::Node(proto::Input::Unreachable { to: from, quoted })

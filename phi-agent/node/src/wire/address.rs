@@ -1,4 +1,4 @@
-//! Messages about a member's own address. They travel as an [extension](super::extension).
+//! What two members tell each other about the address of one of them.
 
 use std::net::SocketAddr;
 
@@ -6,7 +6,8 @@ use bincode::{Decode, Encode};
 
 /// What two members tell each other about the address of one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub(crate) enum AddressNote {
+#[expect(clippy::exhaustive_enums, reason = "a new kind is a new version of the format")]
+pub enum AddressNote {
     /// At which address of the receiver did this datagram arrive?
     Question,
     /// The question arrived at this address of the sender.

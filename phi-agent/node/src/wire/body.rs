@@ -57,6 +57,15 @@ pub(super) fn decode<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeBodyError> 
     if used == bytes.len() { Ok(body) } else { Err(DecodeBodyError) }
 }
 
+/// Decodes a value from the start of `bytes`, and ignores the rest.
+///
+/// # Errors
+///
+/// [`DecodeBodyError`] if they do not start with such a value.
+pub(super) fn decode_start<T: Decode<()>>(bytes: &[u8]) -> Result<T, DecodeBodyError> {
+    bincode::decode_from_slice(bytes, FORMAT).map(|(value, _)| value).map_err(|_| DecodeBodyError)
+}
+
 /// A body was too long.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Error)]
 #[error("the body is too long")]

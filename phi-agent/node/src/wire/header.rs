@@ -4,21 +4,15 @@
 
 use thiserror::Error;
 
+use super::codec;
 use super::message::Kind;
 use crate::ident::{KeyId, SessionId};
 
 /// The length of the header (bytes).
 pub const HEADER_LEN: usize = 30;
 
-/// The first byte: protocol version 1. Its high nibble is rare in other traffic.
-pub const VERSION: u8 = 0xF1;
-
-/// The kind of datagrams with records. [`Kind`] is public and closed, so it lacks this one.
-pub(crate) const RECORDS: u8 = 17;
-
-pub(crate) fn is_records(datagram: &[u8]) -> bool {
-    datagram.get(1) == Some(&RECORDS)
-}
+/// The first byte of each datagram, in all versions. Its high nibble is rare in other traffic.
+pub const MAGIC: u8 = 0xF1;
 
 /// A parsed header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -40,10 +34,10 @@ impl Header {
         self.to_bytes_as(self.kind as u8)
     }
 
-    /// The same, with this number for the kind.
-    pub(crate) fn to_bytes_as(self, kind: u8) -> [u8; HEADER_LEN] {
+    /// The same, with the `code` that some version has for its kind.
+    pub(crate) fn to_bytes_as(self, code: u8) -> [u8; HEADER_LEN] {
         let mut bytes = [0; HEADER_LEN];
-        let fields = [VERSION, kind]
+        let fields = [MAGIC, code]
             .into_iter()
             .chain(self.key.to_bits().to_be_bytes())
             .chain(self.session.to_bits().to_be_bytes())
@@ -58,28 +52,18 @@ impl Header {
     ///
     /// # Errors
     ///
-    /// [`ParseHeaderError`] if it is too short, of another version, or of an unknown kind.
+    /// [`ParseHeaderError`] if it is too short, of another protocol, or of an unknown kind.
     pub fn parse(datagram: &[u8]) -> Result<Self, ParseHeaderError> {
-        Self::parse_or(datagram, None)
-    }
-
-    /// The same, but records count as a [`Kind::Page`]. Both are bulk data between members.
-    pub(crate) fn parse_any(datagram: &[u8]) -> Result<Self, ParseHeaderError> {
-        Self::parse_or(datagram, is_records(datagram).then_some(Kind::Page))
-    }
-
-    fn parse_or(datagram: &[u8], other: Option<Kind>) -> Result<Self, ParseHeaderError> {
-        let (version, rest) = take::<1>(datagram)?;
-        let (kind, rest) = take::<1>(rest)?;
+        let (magic, rest) = take::<1>(datagram)?;
+        let ([code], rest) = take::<1>(rest)?;
         let (key, rest) = take::<4>(rest)?;
         let (session, rest) = take::<16>(rest)?;
         let (sequence, _body) = take::<8>(rest)?;
-        if version != [VERSION] {
+        if magic != [MAGIC] {
             return Err(ParseHeaderError::Version);
         }
-        let [kind] = kind;
         Ok(Self {
-            kind: Kind::from_number(kind).or(other).ok_or(ParseHeaderError::Kind)?,
+            kind: codec::kind_of(code).ok_or(ParseHeaderError::Kind)?,
             key: KeyId::from_bits(u32::from_be_bytes(key)),
             session: SessionId::from_bits(u128::from_be_bytes(session)),
             sequence: u64::from_be_bytes(sequence),
@@ -99,8 +83,8 @@ pub enum ParseHeaderError {
     /// Fewer than 30 bytes.
     #[error("shorter than a header")]
     Short,
-    /// Another version of the protocol, or other traffic.
-    #[error("another protocol, or another version of this one")]
+    /// Other traffic.
+    #[error("another protocol")]
     Version,
     /// An unknown kind of message.
     #[error("unknown kind of message")]

@@ -1,21 +1,26 @@
 //! What members say to each other: one struct for each kind of message.
 //!
-//! Bodies may change with the version byte. The header and the handshake are final.
+//! Hello, Challenge, Join and Refused come before two agents know each other's versions, so their
+//! bodies are final.
 
 use std::net::SocketAddr;
 
+use bincode::de::Decoder;
+use bincode::enc::Encoder;
+use bincode::error::{DecodeError, EncodeError};
 use bincode::{Decode, Encode};
 
+use super::address::AddressNote;
 use super::body::{self, DecodeBodyError, EncodeBodyError};
 use super::bounded::{Interval, Labels, List, SentAt, Span};
+use super::cookie::Cookie;
+use super::presence::{PRESENCES_MAX, Presence};
+use super::proof::SharedProof;
 use super::report::{Query, Report};
-use super::rumor::{LeaveToken, PRESENCES_MAX, Presence, Rumors, WireState};
+use super::rumor::{LeaveToken, WireState};
+use super::rumors::Rumors;
+use super::version::Version;
 use crate::ident::{Incarnation, Name, NodeId, SessionId};
-
-/// A handshake cookie: bytes that only the sender of a challenge can make. A member that returns
-/// them proves that it receives datagrams at its address now.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Cookie(pub [u8; 16]);
 
 /// A session token: eight bytes that the receiver gave the sender when they met, as plain text.
 /// They show that a datagram does not come from somebody else with the same address.
@@ -27,6 +32,8 @@ impl SessionToken {
     pub const LEN: usize = 8;
 }
 
+const RECORDS: u8 = 17;
+
 /// Declares all kinds of message. A new kind needs its line here, its struct below, and an arm in
 /// the node: the compiler asks for both.
 macro_rules! messages {
@@ -34,25 +41,33 @@ macro_rules! messages {
         /// The kinds of message, with their numbers on the wire.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[repr(u8)]
-        #[expect(clippy::exhaustive_enums, reason = "a new kind is a new version of the protocol")]
-        pub enum Kind { $($(#[$doc])* $name = $number,)* }
+        #[expect(clippy::exhaustive_enums, reason = "the compiler must ask for a rule for each kind")]
+        pub enum Kind {
+            $($(#[$doc])* $name = $number,)*
+            /// A packet about records. It has a format of its own, and so is no [`Message`].
+            Records = RECORDS,
+        }
 
         /// A message of any kind.
         #[derive(Clone, Debug, PartialEq)]
-        #[expect(clippy::exhaustive_enums, reason = "a new kind is a new version of the protocol")]
+        #[expect(clippy::exhaustive_enums, reason = "the compiler must ask for a rule for each kind")]
         pub enum Message { $($(#[$doc])* $name($name),)* }
 
         impl Kind {
             /// Returns the kind with this number.
-            pub(super) fn from_number(number: u8) -> Option<Self> {
-                match number { $($number => Some(Self::$name),)* _ => None }
+            pub(super) fn from_code(code: u8) -> Option<Self> {
+                match code {
+                    $($number => Some(Self::$name),)*
+                    RECORDS => Some(Self::Records),
+                    _ => None,
+                }
             }
 
             /// Returns whether an unauthenticated peer may send this kind. All others need a proven
             /// session.
             #[must_use]
             pub const fn is_handshake(self) -> bool {
-                match self { $(Self::$name => messages!(@ $($handshake)?),)* }
+                match self { $(Self::$name => messages!(@ $($handshake)?),)* Self::Records => false }
             }
         }
 
@@ -63,12 +78,15 @@ macro_rules! messages {
                 match self { $(Self::$name(_) => Kind::$name,)* }
             }
 
-            pub(crate) fn encode_body(&self) -> Result<Vec<u8>, EncodeBodyError> {
+            pub(super) fn encode_body(&self) -> Result<Vec<u8>, EncodeBodyError> {
                 match self { $(Self::$name(message) => body::encode(message),)* }
             }
 
-            pub(crate) fn decode_body(kind: Kind, bytes: &[u8]) -> Result<Self, DecodeBodyError> {
-                match kind { $(Kind::$name => body::decode(bytes).map(Self::$name),)* }
+            pub(super) fn decode_body(kind: Kind, bytes: &[u8]) -> Result<Self, DecodeBodyError> {
+                match kind {
+                    $(Kind::$name => body::decode(bytes).map(Self::$name),)*
+                    Kind::Records => Err(DecodeBodyError),
+                }
             }
         }
     };
@@ -76,6 +94,7 @@ macro_rules! messages {
     (@) => { false };
 }
 
+// Version 1 had other bodies under the numbers 4, 6, 9, 10, 11, 14 and 15. Never use those again.
 messages! {
     /// An unauthenticated peer asks for a challenge.
     Hello = 1, handshake;
@@ -84,40 +103,63 @@ messages! {
     /// The challenge comes back, with a challenge for the other side.
     Join = 3, handshake;
     /// The other side's challenge comes back: both are proven.
-    Welcome = 4, handshake;
+    Welcome = 18, handshake;
     /// A joining node is refused.
     Refused = 5, handshake;
     /// The sender is alive.
-    Heartbeat = 6;
+    Heartbeat = 19;
     /// The sender is about to end.
     Leave = 7;
     /// The receiver's leave message was heard.
     LeaveAck = 8;
     /// News that does not wait for the next heartbeat.
-    Gossip = 9;
+    Gossip = 20;
     /// Are you there?
-    Probe = 10;
+    Probe = 21;
     /// The answer to a probe.
-    Ack = 11;
+    Ack = 22;
     /// A request to probe another member.
     Relay = 12;
     /// A request for the parts of the table that differ.
     Pull = 13;
     /// A part of the table.
-    Page = 14;
+    Page = 23;
     /// What do you know about this member?
-    Query = 15;
+    Query = 24;
     /// The answer to a query.
     Report = 16;
+    /// A busy seed passes a joining node on to the receiver.
+    Introduction = 25;
+    /// A note about the address of the sender or the receiver.
+    Address = 26;
 }
 
-/// Asks for a challenge. Its padding makes it as long as any answer to an unauthenticated peer.
-#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+/// Asks for a challenge.
+#[derive(Clone, Debug, PartialEq)]
 pub struct Hello {
     /// The cluster that the sender wants to join.
     pub cluster: Name,
-    /// Zeros, or a word that says that the sender has no table yet.
-    pub padding: [u8; 16],
+    /// Whether the sender has no table yet, so that a busy seed may pass it on.
+    pub is_joiner: bool,
+}
+
+impl Hello {
+    /// How `is_joiner` is written. Its 16 bytes make a Hello as long as the challenge that answers
+    /// it, so that a forged address gains an attacker nothing.
+    const JOINER: [u8; 16] = *b"newcomer\0\0\0\0\0\0\0\0";
+}
+
+impl Encode for Hello {
+    fn encode<E: Encoder>(&self, encoder: &mut E) -> Result<(), EncodeError> {
+        (&self.cluster, if self.is_joiner { Self::JOINER } else { [0; 16] }).encode(encoder)
+    }
+}
+
+impl<Context> Decode<Context> for Hello {
+    fn decode<D: Decoder<Context = Context>>(decoder: &mut D) -> Result<Self, DecodeError> {
+        let (cluster, word): (Name, [u8; 16]) = Decode::decode(decoder)?;
+        Ok(Self { cluster, is_joiner: word == Self::JOINER })
+    }
 }
 
 /// Asks a session to prove that it is alive now and receives at its address.
@@ -151,6 +193,8 @@ pub struct Welcome {
     pub cookie: Cookie,
     /// What the receiver shows the sender from now on.
     pub session_token: SessionToken,
+    /// The version that the two use with each other.
+    pub version: Version,
     /// The identity of the sender.
     pub identity: Identity,
     /// How long its process has been running, for people.
@@ -160,8 +204,6 @@ pub struct Welcome {
     pub accused: Option<Incarnation>,
     /// The address that the receiver's datagrams come from.
     pub seen_at: SocketAddr,
-    /// Agents send zeros, and do not read this. It stays because the handshake's format is final.
-    pub table: Digest,
 }
 
 /// Answers the [`Join`] of a joining node that is refused, or a datagram with an unknown key.
@@ -193,6 +235,11 @@ pub enum Refusal {
     SameIdentityFirst,
     /// The member lacks the key of a datagram. It says so to members that it has met, too.
     UnknownKey,
+    /// The member speaks only older versions of the format than this node. Its cookie shows that,
+    /// so this reason and the next one are never sent.
+    OlderProtocol,
+    /// The member speaks only newer versions.
+    NewerProtocol,
 }
 
 impl Refusal {
@@ -205,6 +252,8 @@ impl Refusal {
             Self::SameIdentity | Self::SameIdentityFirst => "same-identity",
             Self::OldIncarnation => "old-incarnation",
             Self::UnknownKey => "unknown-key",
+            Self::OlderProtocol => "older-protocol",
+            Self::NewerProtocol => "newer-protocol",
         }
     }
 }
@@ -230,6 +279,8 @@ pub struct Heartbeat {
     pub hello: bool,
     /// A hash over all members that are present in the sender's table, the sender included.
     pub table: u32,
+    /// The sender's proof of the majority, for the question that this message answers.
+    pub proof: Option<SharedProof>,
     /// Rumors that are piggybacked on this message.
     pub rumors: Rumors,
 }
@@ -296,6 +347,8 @@ pub struct Ack {
     pub stall: Span,
     /// The incarnation in which the sender believes that the receiver is suspect, down or left.
     pub accused: Option<Incarnation>,
+    /// The sender's proof of the majority, for the question that this message answers.
+    pub proof: Option<SharedProof>,
     /// Rumors that are piggybacked on this message.
     pub rumors: Rumors,
 }
@@ -325,6 +378,24 @@ pub struct Page {
     pub incarnation: Incarnation,
     /// The members in this part.
     pub members: List<Presence, PRESENCES_MAX>,
+}
+
+/// Asks the receiver to say hello to a node that wants to join, because the sender is busy.
+#[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
+pub struct Introduction {
+    /// The incarnation of the sender.
+    pub incarnation: Incarnation,
+    /// Where the Hello of that node came from.
+    pub joiner: SocketAddr,
+}
+
+/// Asks or says at which address a datagram has arrived, to find out whether NAT translates it.
+#[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
+pub struct Address {
+    /// The incarnation of the sender.
+    pub incarnation: Incarnation,
+    /// The question or the answer.
+    pub note: AddressNote,
 }
 
 /// The hashes of the parts of a table. Part i holds the members whose id begins with the
@@ -372,6 +443,8 @@ impl Identity {
             placed: self.placed,
             wire_state: WireState::Alive,
             lasted: Span::default(),
+            is_single_source: false,
+            has_expired: false,
             cause: None,
         }
     }

@@ -16,11 +16,20 @@
 //!
 //! # The format
 //!
-//! Version 1 is frozen. `tests/protocol/wire.rs` and `seal/sealer.rs` have sample bytes.
+//! This page describes version 2. `tests/protocol/wire.rs` and `seal/sealer.rs` have sample bytes.
 //!
 //! The header is big-endian and never encrypted. The sequence counts all datagrams of a session.
-//! Key id 0 means plaintext: there is no tag, and from kind 6 on the session token (8 bytes)
-//! follows the body. Otherwise a tag of 16 bytes follows it.
+//! Key id 0 means plaintext: there is no tag, and outside the handshake the session token
+//! (8 bytes) follows the body. Otherwise a tag of 16 bytes follows it.
+//!
+//! ## Versions
+//!
+//! Two agents agree on a [`Version`] in their handshake. The [`Cookie`] in the Challenge names the
+//! versions of one side, and the cookie in the Join those of the other side. They use the newest
+//! one that both speak, and the Welcome names it. If there is none, the handshake ends, and both
+//! report which of them needs an upgrade.
+//!
+//! The header, the encryption, and the bodies of kinds 1, 2, 3 and 5 are the same in all versions.
 //!
 //! ## Encryption
 //!
@@ -53,26 +62,29 @@
 //!
 //! ```text
 //! kind           fields
-//!  1 Hello       cluster (name), 16 zeros
-//!  2 Challenge   cookie (16 bytes)
+//!  1 Hello       cluster (name), whether it joins (16 bytes: "newcomer" and zeros, or only zeros)
+//!  2 Challenge   cookie
 //!  3 Join        cookie, own cookie, token (8 bytes), cluster, identity, running for
-//!  4 Welcome     cookie, token, identity, running for, accused, seen at (address),
-//!                table (digest; always zeros)
 //!  5 Refused     cookie, reason, known incarnation or none
-//!  6 Heartbeat   incarnation, number, sent, interval, echo, accused, stall, hello (0 or 1),
-//!                table (32 bits), rumors
 //!  7 Leave       incarnation, back within or none, leave token (16 bytes)
 //!  8 LeaveAck    incarnation
-//!  9 Gossip      incarnation, rumors
-//! 10 Probe       subject (id), incarnation, sent, accused, rumors
-//! 11 Ack         incarnation, "sent" of the probe, stall, accused, rumors
 //! 12 Relay       incarnation, subject (id)
 //! 13 Pull        incarnation, table (digest)
-//! 14 Page        incarnation, up to 20 presences
-//! 15 Query       incarnation, subject, padding
 //! 16 Report      incarnation, subject, what the sender knows about it
+//! 17 Records     see below
+//! 18 Welcome     cookie, token, version (1 byte), identity, running for, accused, seen at (address)
+//! 19 Heartbeat   incarnation, number, sent, interval, echo, accused, stall, hello (0 or 1),
+//!                table (32 bits), proof or none, rumors
+//! 20 Gossip      incarnation, rumors
+//! 21 Probe       subject (id), incarnation, sent, accused, rumors
+//! 22 Ack         incarnation, "sent" of the probe, stall, accused, proof or none, rumors
+//! 23 Page        incarnation, up to 20 presences
+//! 24 Query       incarnation, subject
+//! 25 Introduction  incarnation, address of the joining node
+//! 26 Address     incarnation, note (0 question, 1 arrived at an address, 2 translated from one)
 //!
 //! field          content
+//! cookie         "phiv", oldest version, newest version, 10 bytes that only its author can make
 //! id             128 random bits
 //! incarnation    start (64 bits, from 1), refutation (32 bits); the sender's, except in LeaveAck
 //! name           1 to 64 ASCII letters, digits, ".", "_" and "-"
@@ -84,21 +96,25 @@
 //! sent           the age of the sender's session
 //! echo           "sent" of the receiver's newest heartbeat, and its age; or none
 //! digest         16 integers of 32 bits, without a length
-//! presence       id, name, address, session, incarnation, interval, labels, placed, finding,
-//!                uptime or time gone, cause
-//! finding        the member's state: 0 alive, 1 down, 2 left (leave token),
-//!                3 away (time left, leave token)
+//! presence       id, name, address, session, incarnation, interval, labels, placed, state,
+//!                uptime or time gone, flags (1 byte), and a cause if the flags say so
+//! flags          1 a cause follows, 2 known from only one source, 4 expired
+//! state          0 alive, 1 down, 2 left (leave token), 3 away (time left, leave token)
+//! proof          members, its age when the question arrived (ms), the sender's uptime then (ms)
+//!                or 0 in a heartbeat
 //! round          the accuser's start in the upper 32 bits, and a counter
 //! reason         of Refused: 0 another cluster, 1 table full, 2 same identity, 3 old incarnation,
 //!                4 same identity, but the receiver has the lower session, 5 unknown key
 //! ```
 //!
-//! A datagram has up to 40 rumors. Piggybacked ones take up to 900 bytes.
+//! A datagram has up to 40 rumors. Piggybacked ones take up to 900 bytes. Each rumor begins with its
+//! length. A reader skips and counts a rumor that it does not understand, and ignores any bytes
+//! after the fields that it knows.
 //!
 //! ```text
 //! rumor          fields
 //! 0 Presence     presence
-//! 1 Found        id, incarnation, finding
+//! 1 Found        id, incarnation, state
 //! 2 Accusation   subject, incarnation, round,
 //!                grounds (0 silent, 1 deaf, 2 refused, 3 silent but its host answers)
 //! 3 Retraction   subject, round
@@ -108,22 +124,9 @@
 //!                up to 8 accusers' names, number of observers, whether the host answers,
 //!                silence or none
 //! 7 Forget       id, incarnation
+//! 8 RelayedVouch subject, start, the two ages of a vouch, number of hops (1 byte)
+//! 9 Lookup       0 and the id of an absent member; or 1 and the number of the sender's tombstones
 //! ```
-//!
-//! ## Extensions
-//!
-//! A `Query` asks an observer what it sees, for `phi status`, or asks about a member that may have
-//! no observer. Its padding makes it as long as the `Report`, so it cannot amplify a flood. The
-//! padding also carries extensions:
-//!
-//! - `records`, in a query about the receiver, offers records. The answer is a digest.
-//! - `address`, in a query about id 0, starts a note about a member's address.
-//! - `greet`, in a query about id 2⁶⁴, introduces a joining node by its address. The node asks for
-//!   that with the word `newcomer` in the padding of its `Hello`.
-//!
-//! A lookup of absent members is a `Forget` rumor with start 0. With refutation 0, it asks about
-//! the member with that id. Any other refutation is the number of the sender's tombstones, and asks
-//! for the receiver's if those are more.
 //!
 //! ## Records
 //!
@@ -174,8 +177,8 @@
 //! ## Hashes
 //!
 //! ```text
-//! cookie  = first 16 bytes of HMAC(secret, address as IPv6 ‖ port ‖ session ‖ minute);
-//!           also valid in the next minute
+//! cookie  = last 10 of the first 16 bytes of HMAC(secret, address as IPv6 ‖ port ‖ session ‖
+//!           minute); also valid in the next minute
 //! session = h(h(leave token));  h = first 16 bytes of SHA-256;
 //!           left reveals the leave token, away only h(leave token)
 //!
@@ -192,51 +195,70 @@
 //!
 //! ## Adding something
 //!
-//! Agents of two versions form one cluster during an upgrade, and each drops a datagram that it
-//! cannot decode. So do not add a message. Add a field to a record or to its packet, under a new
-//! number.
+//! Agents of two releases form one cluster during an upgrade. So ask what the older one does with
+//! your addition:
 //!
-//! Records flow only after a handshake. Something that is needed earlier can go into the padding of
-//! a `Hello` or a `Query`. It must fit that padding, and begin with a tag of its own. The ordinary
-//! answer of a member that does not know the tag must do no harm.
+//! | to add | do this | an older agent |
+//! |---|---|---|
+//! | a fact about a member | Add a field to the record or to its packet, under a new number. | skips it, and forwards it in a record |
+//! | a rumor | Append a variant to [`Rumor`]. | skips and counts it, and does not pass it on |
+//! | a message | Add a line with a new number to `messages!`, and a struct. | drops and counts that datagram |
+//! | a field of a message, or something that the receiver must understand | Raise [`Version::NEWEST`], and give the changed messages new numbers. Move their old bodies into a module that converts them, and call it from `codec`. | gets the old form |
+//!
+//! The compiler then asks for a rule in `proto/node`. Add sample bytes to `tests/protocol/wire.rs`.
+//! A release may stop speaking a version once the release before it speaks a newer one.
 
-pub(crate) mod address;
+mod address;
 mod body;
 mod bounded;
-pub(crate) mod extension;
+pub(crate) mod codec;
+mod cookie;
 mod header;
 pub(crate) mod link_report;
 mod message;
 pub(crate) mod path;
+mod presence;
+mod proof;
 pub(crate) mod reach;
 pub(crate) mod record;
 mod report;
 mod rumor;
+mod rumors;
+mod saved_presence;
 pub(crate) mod service;
 mod service_extra;
 pub(crate) mod trial;
 pub(crate) mod values;
+mod version;
+mod version_1;
 pub(crate) mod warning;
 
 use thiserror::Error;
 
 use crate::ident::{KeyId, SessionId};
+pub use address::AddressNote;
 pub use body::{DecodeBodyError, EncodeBodyError};
 pub use bounded::{
     INTERVAL_MAX, INTERVAL_MIN, Interval, LABEL_BYTES_MAX, LABELS_MAX, Labels, LabelsError, List,
     SentAt, Span,
 };
-pub use header::{HEADER_LEN, Header, ParseHeaderError, VERSION};
-pub(crate) use header::{RECORDS, is_records};
+pub use codec::SPOKEN;
+use codec::{Body, Encoded};
+pub use cookie::Cookie;
+pub use header::{HEADER_LEN, Header, MAGIC, ParseHeaderError};
 pub use message::*;
-pub use report::{Level, Query, Report, Sight, Stall, Staller};
 #[cfg(test)]
-pub(crate) use rumor::member;
+pub(crate) use presence::member;
+pub use presence::{PRESENCES_MAX, Presence, fit_page};
+pub use proof::SharedProof;
+pub use report::{Level, Query, Report, Sight, Stall, Staller};
 pub use rumor::{
-    ACCUSERS_TOLD, Accusation, Cause, Grounds, LeaveToken, PRESENCES_MAX, Presence, RUMORS_MAX,
-    Reason, Rumor, Rumors, WireState, fit_page, fit_rumors,
+    ACCUSERS_TOLD, Accusation, Cause, Grounds, LeaveToken, Lookup, Reason, RelayedVouch, Rumor,
+    WireState,
 };
+pub use rumors::{RUMORS_MAX, Rumors, fit_rumors};
 pub use values::Values;
+pub use version::{Version, Versions};
 
 /// The longest datagram with its header (bytes). No network fragments it: the smallest MTU of IPv6
 /// is 1,280, and the headers of IPv6 and UDP take 48.
@@ -263,6 +285,8 @@ pub struct Datagram {
 pub struct Envelope<'a> {
     /// The header.
     pub header: Header,
+    /// The byte for its kind. Where the versions differ, it also shows the version of the body.
+    pub code: u8,
     /// What the receiver gave the sender. It is zero in a handshake and in a sealed datagram.
     pub session_token: SessionToken,
     /// The body. If it is sealed, the tag of the seal is at its end.
@@ -276,77 +300,68 @@ impl<'a> Envelope<'a> {
     ///
     /// [`DecodeError`] names the first thing that is wrong. Any bytes are safe.
     pub fn parse(bytes: &'a [u8]) -> Result<Self, DecodeError> {
-        Self::parse_after(Header::parse(bytes), bytes)
-    }
-
-    /// The same for a datagram of any kind. See [`Header::parse_any`].
-    pub(crate) fn parse_any(bytes: &'a [u8]) -> Result<Self, DecodeError> {
-        Self::parse_after(Header::parse_any(bytes), bytes)
-    }
-
-    fn parse_after(
-        header: Result<Header, ParseHeaderError>,
-        bytes: &'a [u8],
-    ) -> Result<Self, DecodeError> {
         if bytes.len() > DATAGRAM_BYTES_MAX {
             return Err(DecodeError::Oversize);
         }
-        let header = header?;
+        let header = Header::parse(bytes)?;
+        let code = bytes.get(1).copied().unwrap_or_default();
         let body = bytes.get(HEADER_LEN..).unwrap_or_default();
         if header.key.is_key() && body.len() <= SEAL_BYTES {
             return Err(ParseHeaderError::Short.into());
         }
         if header.key.is_key() || header.kind.is_handshake() {
-            return Ok(Self { header, session_token: SessionToken::default(), body });
+            return Ok(Self { header, code, session_token: SessionToken::default(), body });
         }
         let (body, session_token) = body.split_last_chunk().ok_or(ParseHeaderError::Short)?;
-        Ok(Self { header, session_token: SessionToken(*session_token), body })
+        Ok(Self { header, code, session_token: SessionToken(*session_token), body })
     }
 
     /// Decodes the body, if it is plaintext.
     ///
     /// # Errors
     ///
-    /// [`DecodeError`] if it is sealed, or if it does not match the header.
+    /// [`DecodeError`] if it is sealed, has records, or does not match the header.
     pub fn message(&self) -> Result<Message, DecodeError> {
         if self.header.key.is_key() {
             return Err(DecodeError::Sealed);
         }
-        Ok(Message::decode_body(self.header.kind, self.body)?)
+        match codec::decode(self.code, self.body)? {
+            Body::Message(message) => Ok(message),
+            Body::Records(_) => Err(ParseHeaderError::Kind.into()),
+        }
     }
-}
-
-/// Returns the header and the body of a datagram. There is room for a seal or a session token after
-/// them.
-///
-/// # Errors
-///
-/// [`EncodeError`] if the message is too long.
-pub(crate) fn encode(header: Header, message: &Message) -> Result<Vec<u8>, EncodeError> {
-    let mut bytes = Vec::with_capacity(256);
-    bytes.extend_from_slice(&header.to_bytes());
-    bytes.append(&mut message.encode_body().map_err(|_| EncodeError)?);
-    if bytes.len() > DATAGRAM_BYTES_MAX - SEAL_BYTES {
-        return Err(EncodeError);
-    }
-    Ok(bytes)
 }
 
 impl Datagram {
-    /// Returns the bytes to send.
+    /// Returns the bytes to send, in the newest version.
     ///
     /// # Errors
     ///
     /// [`EncodeError`] if the message is longer than a datagram. That is a defect of the sender,
     /// which fills its lists within limits.
     pub fn encode(&self) -> Result<Vec<u8>, EncodeError> {
+        self.encode_in(Version::NEWEST)
+    }
+
+    /// The same for a receiver that speaks `version`.
+    ///
+    /// # Errors
+    ///
+    /// As for [`encode`](Self::encode).
+    pub fn encode_in(&self, version: Version) -> Result<Vec<u8>, EncodeError> {
         let header = Header {
             kind: self.message.kind(),
             key: KeyId::PLAINTEXT,
             session: self.session,
             sequence: self.sequence,
         };
-        let mut bytes = encode(header, &self.message)?;
+        let Encoded { code, bytes: body } =
+            codec::encode(&self.message, version).map_err(|_| EncodeError)?;
+        let mut bytes = [&header.to_bytes_as(code), body.as_slice()].concat();
+        // The same message must fit if it is sealed.
+        if bytes.len() > DATAGRAM_BYTES_MAX - SEAL_BYTES {
+            return Err(EncodeError);
+        }
         if !header.kind.is_handshake() {
             bytes.extend_from_slice(&self.session_token.0);
         }
@@ -382,7 +397,7 @@ pub enum DecodeError {
     /// More than [`DATAGRAM_BYTES_MAX`] bytes.
     #[error("longer than {DATAGRAM_BYTES_MAX} bytes")]
     Oversize,
-    /// The header is too short, of another version, or of an unknown kind.
+    /// The header is too short, of another protocol, or of an unknown kind.
     #[error(transparent)]
     Header(#[from] ParseHeaderError),
     /// It is sealed, so it can only be read with the key.

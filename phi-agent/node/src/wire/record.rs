@@ -699,7 +699,7 @@ mod tests {
         for line in lines.lines() {
             let byte = |pair| u8::from_str_radix(str::from_utf8(pair).unwrap(), 16).unwrap();
             let datagram: Vec<u8> = line.as_bytes().chunks(2).map(byte).collect();
-            let body = crate::wire::Envelope::parse_any(&datagram).unwrap().body;
+            let body = crate::wire::Envelope::parse(&datagram).unwrap().body;
             let packet = Packet::decode(body).unwrap();
             assert_eq!(packet.encode(), body);
             contents.extend(packet.chunks.iter().map(|it| Content::decode(&it.bytes).unwrap()));

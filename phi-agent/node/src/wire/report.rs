@@ -9,15 +9,13 @@ use phi_core::Phi;
 use super::bounded::Span;
 use crate::ident::{Incarnation, NodeId};
 
-/// Asks an observer what it knows about a member. The padding makes it as long as any answer.
+/// Asks an observer what it knows about a member.
 #[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
 pub struct Query {
     /// The incarnation of the sender.
     pub incarnation: Incarnation,
     /// The member that it is about.
     pub subject: NodeId,
-    /// Zeros.
-    pub padding: [u8; Self::PADDING],
 }
 
 /// Answers a [`Query`].
@@ -65,11 +63,6 @@ pub enum Staller {
 /// φ in thousandths. Levels above all thresholds become the highest one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]
 pub struct Level(u32);
-
-impl Query {
-    /// The length of the padding (bytes).
-    pub const PADDING: usize = 62;
-}
 
 impl Stall {
     /// Returns a stall of this length.

@@ -2,26 +2,17 @@
 //!
 //! The protocol decides what a rumor changes, and whether to believe it.
 
-use std::net::SocketAddr;
+use std::time::Duration;
 
 use bincode::{Decode, Encode};
 
-use super::body::{self, DecodeBodyError, EncodeBodyError};
-use super::bounded::{Interval, Labels, List, Span};
-use crate::ident::{Incarnation, Name, NodeId, SessionId};
+use super::bounded::{List, Span};
+use super::presence::Presence;
+use crate::ident::{Incarnation, Name, NodeId};
 
-/// The most rumors in one datagram.
-pub const RUMORS_MAX: usize = 40;
-
-/// The most members on one page.
-pub const PRESENCES_MAX: usize = 20;
-
-/// The rumors of one datagram.
-pub type Rumors = List<Rumor, RUMORS_MAX>;
-
-/// One piece of news.
+/// One piece of news. Its number on the wire is its place in this list, so only append.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-#[expect(clippy::exhaustive_enums, reason = "a new kind is a new version of the protocol")]
+#[expect(clippy::exhaustive_enums, reason = "the compiler must ask for a rule for each new kind")]
 pub enum Rumor {
     /// A member exists, with everything that others need to know about it.
     Presence(Box<Presence>),
@@ -70,6 +61,56 @@ pub enum Rumor {
         /// Its last incarnation.
         incarnation: Incarnation,
     },
+    /// Some other member has heard a member, and helpers pass that back.
+    RelayedVouch(RelayedVouch),
+    /// The sender asks about members that are not present.
+    Lookup(Lookup),
+}
+
+/// A question about members that are not present.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[expect(clippy::exhaustive_enums, reason = "the compiler must ask for a rule for each new kind")]
+pub enum Lookup {
+    /// The sender counts this member, which is not present.
+    Member(NodeId),
+    /// The sender has so many tombstones, at least one, and wants the receiver's if those are more.
+    Tombstones(u32),
+}
+
+/// A vouch that a helper has passed back. It is a sign of life, but no answer for the majority.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub struct RelayedVouch {
+    /// The member that was heard.
+    pub subject: NodeId,
+    /// The start of its process.
+    pub start: u64,
+    /// How long ago a member heard the subject.
+    pub age: Span,
+    /// How long ago that member sent what the subject has answered.
+    pub heard: Span,
+    /// How many helpers have passed it back.
+    pub hops: u8,
+}
+
+impl RelayedVouch {
+    /// Each hop makes the ages too short by its delay, so a vouch must not circle forever.
+    const HOPS_MAX: u8 = 15;
+
+    /// Returns what a vouch says, before any helper has passed it back.
+    pub(crate) const fn new(subject: NodeId, of: Incarnation, age: Span, heard: Span) -> Self {
+        Self { subject, start: of.start, age, heard, hops: 0 }
+    }
+
+    /// Returns it for the next hop, after it has `waited` here, or `None` after the last one.
+    pub(crate) fn passed_back(self, waited: Duration) -> Option<Self> {
+        let older = |age: Span| Span::of(age.get() + waited);
+        (self.hops < Self::HOPS_MAX).then(|| Self {
+            age: older(self.age),
+            heard: older(self.heard),
+            hops: self.hops + 1,
+            ..self
+        })
+    }
 }
 
 /// Why a member is down, and who says so. It is for people: no rule depends on it.
@@ -204,135 +245,4 @@ pub enum Grounds {
     Refused,
     /// The accuser does not hear it, but its host answers. This counts like [`Self::Silent`].
     Frozen,
-}
-
-/// Everything that others need to know about a member.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Presence {
-    /// Its id, which never changes.
-    pub id: NodeId,
-    /// Its name, for people.
-    pub name: Name,
-    /// Its address.
-    pub addr: SocketAddr,
-    /// The session of its process.
-    pub session: SessionId,
-    /// Its incarnation.
-    pub incarnation: Incarnation,
-    /// The interval that it promises.
-    pub interval: Interval,
-    /// The labels that its operator gave it.
-    pub labels: Labels,
-    /// The incarnation in which it came to its address. Of two addresses the later one counts.
-    pub placed: Incarnation,
-    /// Its state, as the sender sees it.
-    pub wire_state: WireState,
-    /// How long its process has been running, or how long it has been gone.
-    pub lasted: Span,
-    /// Why it is down, if it is and the sender knows.
-    pub cause: Option<Cause>,
-}
-
-impl Presence {
-    /// The value of `placed` that marks a member that the sender knows from only one source. No
-    /// process has start 0, so each address that the member names itself takes precedence.
-    pub(crate) const SINGLE_SOURCE: Incarnation = Incarnation::of_start(0);
-
-    pub(crate) fn is_single_source(&self) -> bool {
-        self.placed == Self::SINGLE_SOURCE
-    }
-
-    /// Returns it with that mark.
-    pub(crate) fn as_single_source(&self) -> Self {
-        Self { placed: Self::SINGLE_SOURCE, ..self.clone() }
-    }
-
-    /// Returns the value of `placed` that marks a member that has expired. It names the refutation,
-    /// so that it holds only for this absence.
-    const fn expiry_mark(&self) -> Incarnation {
-        Incarnation { start: 0, refutation: self.incarnation.refutation.saturating_add(1) }
-    }
-
-    /// Returns whether it is down, and no longer counts against the majority.
-    pub(crate) fn has_expired(&self) -> bool {
-        self.wire_state == WireState::Down && self.placed == self.expiry_mark()
-    }
-
-    /// Returns it with that mark.
-    pub(crate) fn into_expired(self) -> Self {
-        Self { placed: self.expiry_mark(), ..self }
-    }
-
-    /// Returns `placed` without a mark of expiry, which must not outlast this absence.
-    pub(crate) fn placed_unless_expired(&self) -> Incarnation {
-        if self.has_expired() { Incarnation::of_start(self.incarnation.start) } else { self.placed }
-    }
-
-    /// Returns it as bytes, for a file.
-    ///
-    /// # Errors
-    ///
-    /// [`EncodeBodyError`] if it is longer than any body may be.
-    pub(crate) fn to_bytes(&self) -> Result<Vec<u8>, EncodeBodyError> {
-        body::encode(self)
-    }
-
-    /// Reads what [`to_bytes`](Self::to_bytes) returned.
-    ///
-    /// # Errors
-    ///
-    /// [`DecodeBodyError`] if the bytes are anything else.
-    pub(crate) fn from_bytes(bytes: &[u8]) -> Result<Self, DecodeBodyError> {
-        body::decode(bytes)
-    }
-}
-
-impl Rumor {
-    /// Returns its length on the wire (bytes).
-    #[must_use]
-    pub fn wire_len(&self) -> usize {
-        body::len(self).unwrap_or(usize::MAX)
-    }
-}
-
-/// Returns the first of `rumors`, as many as fit into `bytes`.
-pub fn fit_rumors<'a>(rumors: impl IntoIterator<Item = &'a Rumor>, bytes: usize) -> Rumors {
-    let mut left = bytes;
-    List::first_of(rumors.into_iter().map_while(|rumor| {
-        left = left.checked_sub(rumor.wire_len())?;
-        Some(rumor.clone())
-    }))
-}
-
-/// Returns the first of `members`, as many as fit into `bytes`, and their number.
-#[must_use]
-pub fn fit_page(members: &[Presence], bytes: usize) -> (List<Presence, PRESENCES_MAX>, usize) {
-    let mut left = bytes;
-    let fits = |member: &&Presence| {
-        let len = body::len(*member).unwrap_or(usize::MAX);
-        let rest = left.checked_sub(len);
-        left = rest.unwrap_or(left);
-        rest.is_some()
-    };
-    let page: Vec<_> = members.iter().take(PRESENCES_MAX).take_while(fits).cloned().collect();
-    let count = page.len();
-    (List::first_of(page), count)
-}
-
-/// Returns a member that is up, in its `start`th process, for tests.
-#[cfg(test)]
-pub(crate) fn member(number: u16, start: u64) -> Presence {
-    Presence {
-        id: NodeId::from_bits(number.into()),
-        name: "web1".parse().expect("a name"),
-        addr: SocketAddr::from(([10, 0, 0, 1], number)),
-        session: SessionId::from_bits(number.into()),
-        incarnation: Incarnation::of_start(start),
-        interval: Interval::new(std::time::Duration::from_secs(1)).expect("in range"),
-        labels: Labels::default(),
-        placed: Incarnation::of_start(start),
-        wire_state: WireState::Alive,
-        lasted: Span::default(),
-        cause: None,
-    }
 }

@@ -10,12 +10,13 @@ use phi_core::Phi;
 use phi_node::ident::{Incarnation, NodeId};
 use phi_node::internal::ident::SessionId;
 use phi_node::internal::wire::{
-    Accusation, Ack, Cause, Challenge, Cookie, DATAGRAM_BYTES_MAX, Datagram, DecodeError, Digest,
-    Echo, Gossip, Grounds, HEADER_LEN, Heartbeat, Hello, Identity, Interval, Join, LABEL_BYTES_MAX,
-    LABELS_MAX, Labels, LabelsError, Leave, LeaveAck, LeaveToken, Level, List, Message,
-    PRESENCES_MAX, Page, ParseHeaderError, Presence, Probe, Pull, Query, RUMORS_MAX, Reason,
-    Refusal, Refused, Relay, Report, Rumor, Rumors, SentAt, SessionToken, Sight, Span, Stall,
-    Staller, Welcome, WireState, fit_page, fit_rumors,
+    Accusation, Ack, Address, AddressNote, Cause, Challenge, Cookie, DATAGRAM_BYTES_MAX, Datagram,
+    DecodeError, Digest, Echo, Gossip, Grounds, HEADER_LEN, Header, Heartbeat, Hello, Identity,
+    Interval, Introduction, Join, Kind, LABEL_BYTES_MAX, LABELS_MAX, Labels, LabelsError, Leave,
+    LeaveAck, LeaveToken, Level, List, Lookup, Message, PRESENCES_MAX, Page, ParseHeaderError,
+    Presence, Probe, Pull, Query, RUMORS_MAX, Reason, Refusal, Refused, Relay, RelayedVouch,
+    Report, Rumor, Rumors, SentAt, SessionToken, SharedProof, Sight, Span, Stall, Staller, Version,
+    Welcome, WireState, fit_page, fit_rumors,
 };
 use proptest::prelude::*;
 
@@ -81,11 +82,13 @@ fn presence() -> (Presence, String) {
         placed: Incarnation { start: 7, refutation: 1 },
         wire_state: WireState::Left { leave_token: FAREWELL },
         lasted: us(7),
+        is_single_source: true,
+        has_expired: false,
         cause: None,
     };
     let addr = "0120010db8000000000000000000000001 09";
     let session = "fe ffeeddccbbaa99887766554433221100";
-    (presence, join(&["09 0178", addr, session, "0702", SECOND_US, "00 0701 02", DD, "07 00"]))
+    (presence, join(&["09 0178", addr, session, "0702", SECOND_US, "00 0701 02", DD, "07 02"]))
 }
 
 /// Returns one rumor of each kind, with its bytes.
@@ -128,12 +131,29 @@ fn golden_rumors() -> Vec<(Rumor, String)> {
             join(&["06 09 0702 02 01 0178 04 01 01 fa"]),
         ),
         (Rumor::Forget { id, incarnation }, join(&["07 09 0702"])),
+        (
+            Rumor::RelayedVouch(RelayedVouch {
+                subject,
+                start: 7,
+                age: us(1_000),
+                heard: us(250),
+                hops: 2,
+            }),
+            join(&["08 09 07 fbe803 fa 02"]),
+        ),
+        (Rumor::Lookup(Lookup::Member(id)), join(&["09 00 09"])),
+        (Rumor::Lookup(Lookup::Tombstones(40)), join(&["09 01 28"])),
     ]
 }
 
 fn rumors() -> (Rumors, String) {
     let (rumors, bytes): (Vec<Rumor>, Vec<String>) = golden_rumors().into_iter().unzip();
-    (List::first_of(rumors), format!("09{}", bytes.concat()))
+    let framed: String = bytes.iter().map(|rumor| with_length(rumor)).collect();
+    (Rumors::first_of(rumors), format!("{:02x}{framed}", bytes.len()))
+}
+
+fn with_length(rumor: &str) -> String {
+    format!("{:02x}{rumor}", rumor.len() / 2)
 }
 
 fn digest() -> (Digest, String) {
@@ -152,21 +172,21 @@ fn golden_handshake() -> Vec<(u8, Message, String)> {
     let cluster = || "phi".parse().expect("a name");
     let (cookie, challenge) = (Cookie([0xAA; 16]), Cookie([0xBB; 16]));
     let (identity, me) = identity();
-    let (table, table_bytes) = digest();
-    let hello = Hello { cluster: cluster(), padding: [0; 16] };
+    let hello = |is_joiner| Message::Hello(Hello { cluster: cluster(), is_joiner });
     let runs_for = Span::of(Duration::from_micros(7));
     let welcome = Welcome {
         cookie,
         session_token: PASS,
+        version: Version(2),
         identity: identity.clone(),
         runs_for,
         accused: Some(incarnation()),
         seen_at: SocketAddr::from(([10, 0, 0, 2], 16_180)),
-        table,
     };
     let old = Refused { cookie, reason: Refusal::OldIncarnation, known: Some(incarnation()) };
     vec![
-        (1, Message::Hello(hello), join(&["03706869", &"00".repeat(16)])),
+        (1, hello(false), join(&["03706869", &"00".repeat(16)])),
+        (1, hello(true), join(&["03706869", &hex(b"newcomer"), &"00".repeat(8)])),
         (2, Message::Challenge(Challenge { cookie }), AA.to_owned()),
         (
             3,
@@ -181,9 +201,9 @@ fn golden_handshake() -> Vec<(u8, Message, String)> {
             join(&[AA, BB, CC, "03706869", &me, "07"]),
         ),
         (
-            4,
+            18,
             Message::Welcome(welcome),
-            join(&[AA, CC, &me, "07", "010702", "00 0a000002 fb343f", &table_bytes]),
+            join(&[AA, CC, "02", &me, "07", "010702", "00 0a000002 fb343f"]),
         ),
         (5, Message::Refused(old), join(&[AA, "03 010702"])),
         (
@@ -207,13 +227,14 @@ fn golden_signs() -> Vec<(u8, Message, String)> {
         stall: us(1_000),
         hello: true,
         table: 0xdead_beef,
+        proof: Some(SharedProof { members: 12, age: Duration::from_millis(5), arrived: None }),
         rumors: rumors.clone(),
     };
     let before_echo = join(&["0702", "fb2c01", SENT_US, SECOND_US]);
-    let from_echo = "01 01 fa 00 fbe803 01 fcefbeadde";
+    let from_echo = "01 01 fa 00 fbe803 01 fcefbeadde 01 0c 05 00";
     let restart = Leave { incarnation, back_within: Some(us(1_000_000)), leave_token: FAREWELL };
     vec![
-        (6, Message::Heartbeat(heartbeat), join(&[&before_echo, from_echo, &rumor_bytes])),
+        (19, Message::Heartbeat(heartbeat), join(&[&before_echo, from_echo, &rumor_bytes])),
         (
             7,
             Message::Leave(Leave { incarnation, back_within: None, leave_token: FAREWELL }),
@@ -221,7 +242,7 @@ fn golden_signs() -> Vec<(u8, Message, String)> {
         ),
         (7, Message::Leave(restart), join(&["0702 01", SECOND_US, DD])),
         (8, Message::LeaveAck(LeaveAck { incarnation }), join(&["0702"])),
-        (9, Message::Gossip(Gossip { incarnation, rumors }), join(&["0702", &rumor_bytes])),
+        (20, Message::Gossip(Gossip { incarnation, rumors }), join(&["0702", &rumor_bytes])),
     ]
 }
 
@@ -241,6 +262,7 @@ fn golden_questions() -> Vec<(u8, Message, String)> {
         echo: SentAt(us(5_000_000_000)),
         stall: us(1_000),
         accused: None,
+        proof: None,
         rumors: Rumors::default(),
     };
     let page = Page { incarnation, members: List::first_of([member]) };
@@ -250,18 +272,21 @@ fn golden_questions() -> Vec<(u8, Message, String)> {
         patience: us(1_000),
         stall: Some(Stall::new(Staller::Member, Duration::from_micros(1))),
     };
-    let padding = [0; Query::PADDING];
+    let addr = SocketAddr::from(([10, 0, 0, 2], 7));
+    let note = AddressNote::ArrivedAt(addr);
     vec![
-        (10, Message::Probe(probe), join(&["09 0702", SENT_US, "010702 00"])),
-        (11, Message::Ack(ack), join(&["0702", SENT_US, "fbe803 00 00"])),
+        (21, Message::Probe(probe), join(&["09 0702", SENT_US, "010702 00"])),
+        (22, Message::Ack(ack), join(&["0702", SENT_US, "fbe803 00 00 00"])),
         (12, Message::Relay(Relay { incarnation, subject }), join(&["0702 09"])),
         (13, Message::Pull(Pull { incarnation, table }), join(&["0702", &table_bytes])),
-        (14, Message::Page(page), join(&["0702 01", &member_bytes])),
+        (23, Message::Page(page), join(&["0702 01", &member_bytes])),
+        (24, Message::Query(Query { incarnation, subject }), join(&["0702 09"])),
         (
-            15,
-            Message::Query(Query { incarnation, subject, padding }),
-            join(&["0702 09", &"00".repeat(Query::PADDING)]),
+            25,
+            Message::Introduction(Introduction { incarnation, joiner: addr }),
+            join(&["0702 00 0a000002 07"]),
         ),
+        (26, Message::Address(Address { incarnation, note }), join(&["0702 01 00 0a000002 07"])),
         (
             16,
             Message::Report(Report { incarnation, subject, sight: Some(sight) }),
@@ -316,49 +341,43 @@ fn encoded_messages_match_the_sample_bytes() {
     }
 }
 
-/// Method: these datagrams were captured in a cluster of 14 agents, of which one died, one froze
-/// and one left.
+/// Method: check that there is a sample of each kind of message. Records have their own tests.
 #[test]
-fn datagrams_of_b7207db_encode_to_the_same_bytes() {
-    let released = include_str!("../../../tests/released/b7207db/datagrams.txt");
-    assert_eq!(released.lines().count(), 39);
-    for line in released.lines() {
-        let decoded = Datagram::decode(&unhex(line)).expect(line);
-        assert_eq!(hex(&decoded.encode().expect("fits")), line);
-    }
-}
-
-/// Method: check that there is a sample of all sixteen kinds, and that every other number is
-/// refused.
-#[test]
-fn kinds_are_one_to_sixteen() {
-    let kinds: std::collections::BTreeSet<u8> = golden().iter().map(|(kind, ..)| *kind).collect();
-    assert_eq!(kinds, (1..=16).collect());
-    for kind in (0..=u8::MAX).filter(|kind| !kinds.contains(kind)) {
+fn each_kind_has_a_sample_and_other_numbers_are_refused() {
+    let sampled: Vec<Kind> = golden().iter().map(|(_, message, _)| message.kind()).collect();
+    for code in 0..=u8::MAX {
         let mut bytes = leave().encode().expect("fits");
-        bytes[1] = kind;
-        let error = DecodeError::Header(ParseHeaderError::Kind);
-        assert_eq!(Datagram::decode(&bytes), Err(error), "{kind}");
+        bytes[1] = code;
+        match Header::parse(&bytes) {
+            Ok(Header { kind, .. }) => assert!(sampled.contains(&kind) || kind == Kind::Records),
+            Err(error) => assert_eq!(error, ParseHeaderError::Kind),
+        }
+        assert!(Header::parse(&bytes).is_err() || (1..=26).contains(&code), "{code}");
     }
 }
 
-/// Method: compare the shortest question about a member with the longest answer.
+/// Method: compare the shortest Hello with the challenge that a stranger gets for it.
 #[test]
-fn an_answer_is_never_longer_than_its_question() {
-    let subject = NodeId::from_bits(0);
-    let incarnation = Incarnation::of_start(1);
-    let query = Query { incarnation, subject, padding: [0; Query::PADDING] };
-    let longest = Sight {
-        last_heartbeat: Some(Span::MAX),
-        phi: Some(Level::of(Phi::MAX)),
-        patience: Span::MAX,
-        stall: Some(Stall::new(Staller::Member, Duration::MAX)),
-    };
-    let incarnation = Incarnation { start: u64::MAX, refutation: u32::MAX };
-    let report = Report { incarnation, subject, sight: Some(longest) };
+fn the_answer_to_a_stranger_is_never_longer_than_its_question() {
+    let hello = Hello { cluster: "a".parse().expect("a name"), is_joiner: false };
+    let challenge = Challenge { cookie: Cookie([0xAA; 16]) };
     let len = |message| datagram(message).encode().expect("fits").len();
-    let [question, answer] = [len(Message::Query(query)), len(Message::Report(report))];
+    let [question, answer] = [len(Message::Hello(hello)), len(Message::Challenge(challenge))];
     assert!(answer <= question, "{answer} bytes answer {question}");
+}
+
+/// Method: put a rumor of a kind that does not exist yet between two notices. The second notice has
+/// a field that does not exist yet.
+#[test]
+fn a_rumor_of_a_later_release_is_skipped_and_counted() {
+    let rumors = ["05090702", "63ffffff", "05080702ee"].map(with_length).concat();
+    let header = format!("f11400000000{SESSION:032x}0123456789abcdef");
+    let decoded = Datagram::decode(&unhex(&join(&[&header, "0702 03", &rumors, CC])));
+    let Ok(Datagram { message: Message::Gossip(Gossip { rumors, .. }), .. }) = decoded else {
+        panic!("{decoded:?}");
+    };
+    let notice = |id| Rumor::Notice { id: NodeId::from_bits(id), incarnation: incarnation() };
+    assert_eq!((rumors.as_slice(), rumors.skipped()), (&[notice(9), notice(8)][..], 1));
 }
 
 /// Method: compare the computed length of each rumor with its sample bytes. This length decides how
@@ -366,7 +385,7 @@ fn an_answer_is_never_longer_than_its_question() {
 #[test]
 fn the_computed_length_of_a_rumor_is_exact() {
     for (rumor, bytes) in golden_rumors() {
-        assert_eq!(rumor.wire_len(), bytes.len() / 2, "{rumor:?}");
+        assert_eq!(rumor.wire_len(), with_length(&bytes).len() / 2, "{rumor:?}");
     }
 }
 
@@ -376,7 +395,7 @@ fn the_computed_length_of_a_rumor_is_exact() {
 fn lists_are_filled_within_their_limits() {
     let (rumor, bytes) = golden_rumors().swap_remove(1);
     let many = vec![rumor; 100];
-    let len = bytes.len() / 2;
+    let len = with_length(&bytes).len() / 2;
     assert_eq!(fit_rumors(&many, 10 * len).as_slice().len(), 10);
     assert_eq!(fit_rumors(&many, 10 * len - 1).as_slice().len(), 9);
     assert_eq!(fit_rumors(&many, 100 * len).as_slice().len(), RUMORS_MAX);
@@ -453,10 +472,10 @@ fn values_beyond_the_limits_are_refused() {
         bytes.extend_from_slice(session_token);
         Datagram::decode(&bytes)
     };
-    let beat = unhex(&join(&["0702 01 01", SECOND_US, "00 00 00 00 00"]));
-    let notices = |count: usize| unhex(&"05090702".repeat(count));
+    let beat = unhex(&join(&["0702 01 01", SECOND_US, "00 00 00 00 00 00"]));
+    let notices = |count: usize| unhex(&"0405090702".repeat(count));
     let most = u8::try_from(RUMORS_MAX).expect("below 256");
-    for kind_and_start in [(6, beat.clone()), (9, vec![7, 2])] {
+    for kind_and_start in [(19, beat.clone()), (20, vec![7, 2])] {
         let (kind, start) = kind_and_start;
         let with =
             |count: &[u8], rumors: Vec<u8>| decode(kind, &[&start[..], count, &rumors].concat());
@@ -464,17 +483,17 @@ fn values_beyond_the_limits_are_refused() {
         assert!(with(&[most + 1], notices(RUMORS_MAX + 1)).is_err());
         assert!(with(&[0xfb, 0xff, 0xff], notices(2)).is_err());
         assert!(with(&[0xfd, 255, 255, 255, 255, 255, 255, 255, 255], vec![]).is_err());
-        assert!(with(&[1], vec![8, 9, 7, 2]).is_err(), "a ninth kind of rumor does not exist");
+        assert!(with(&[1], vec![5, 5, 9, 7, 2]).is_err(), "a length beyond the end");
     }
     // The leave token of members that have left takes room, so fewer of them fit into a datagram.
     let member = unhex(&presence().1.replace(&format!("02{DD}"), "00"));
     let most = u8::try_from(PRESENCES_MAX).expect("below 256");
     let page =
-        |count: u8| decode(14, &[&[7, 2, count][..], &member.repeat(usize::from(count))].concat());
+        |count: u8| decode(23, &[&[7, 2, count][..], &member.repeat(usize::from(count))].concat());
     assert!(page(most).is_ok() && page(most + 1).is_err());
     for (interval, legal) in [(SECOND_US, true), ("fb0f27", false), ("fb1027", true)] {
-        let beat = unhex(&join(&["0702 01 01", interval, "00 00 00 00 00 00"]));
-        assert_eq!(decode(6, &beat).is_ok(), legal, "{interval}: the shortest interval is 10 ms");
+        let beat = unhex(&join(&["0702 01 01", interval, "00 00 00 00 00 00 00"]));
+        assert_eq!(decode(19, &beat).is_ok(), legal, "{interval}: the shortest interval is 10 ms");
     }
     for name in [&[0][..], &[1, b' '], &[2, 0xC3, 0xA4], &[65], &[0xfd, 255, 255, 255, 255, 255]] {
         assert!(decode(1, &[name, &[0; 80]].concat()).is_err(), "{name:?}");
@@ -487,7 +506,10 @@ proptest! {
     /// Goal: any bytes are decoded or refused. A decoded datagram can be encoded again, and then
     /// has the same meaning.
     #[test]
-    fn any_bytes_are_safe(kind in 0..16_u8, body in prop::collection::vec(any::<u8>(), 0..200)) {
+    fn any_bytes_are_safe(
+        kind in prop::sample::select(golden().iter().map(|(kind, ..)| *kind).collect::<Vec<_>>()),
+        body in prop::collection::vec(any::<u8>(), 0..200),
+    ) {
         let header = format!("f1{kind:02x}00000000{SESSION:032x}0123456789abcdef");
         let mut bytes = unhex(&header);
         bytes.extend(body);

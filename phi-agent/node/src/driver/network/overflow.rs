@@ -56,8 +56,9 @@ impl Overflow {
             self.period_end = Some(now + PERIOD);
             self.sent = 0;
         }
-        let is_repair = Header::parse_any(bytes)
-            .is_ok_and(|it| it.kind.is_handshake() || matches!(it.kind, Kind::Pull | Kind::Page));
+        let is_repair = Header::parse(bytes).is_ok_and(|it| {
+            it.kind.is_handshake() || matches!(it.kind, Kind::Pull | Kind::Page | Kind::Records)
+        });
         let fits = self.sent < if is_repair { DATAGRAMS_MAX / 2 } else { DATAGRAMS_MAX };
         self.sent += usize::from(fits);
         fits
@@ -80,10 +81,10 @@ mod tests {
     use super::*;
     use crate::driver::clock;
     use crate::driver::network::socket::Inbox;
-    use crate::wire::VERSION;
+    use crate::wire::MAGIC;
 
     fn datagram(kind: Kind) -> Vec<u8> {
-        [&[VERSION, kind as u8][..], &[0; 60]].concat()
+        [&[MAGIC, kind as u8][..], &[0; 60]].concat()
     }
 
     #[test]

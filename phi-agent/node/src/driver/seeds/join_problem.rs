@@ -47,6 +47,14 @@ fn of_refusal(node: &Node, by: SocketAddr, refusal: Refusal) -> JoinProblem {
             "the state directory of this member is a copy".into(),
             "pass an empty directory to `Builder::state_dir`".into(),
         ),
+        Refusal::OlderProtocol => (
+            "it speaks only an older version of the protocol".into(),
+            "upgrade `phi-node` or `phi` there".into(),
+        ),
+        Refusal::NewerProtocol => (
+            "it speaks only a newer version of the protocol".into(),
+            "upgrade `phi-node` in this program".into(),
+        ),
         Refusal::UnknownKey => ("it has another key".into(), same_key(node)),
     };
     JoinProblem { cause: format!("the member at {by} refuses this one: {cause}"), remedy }

@@ -117,7 +117,7 @@ pub(crate) fn parse(text: &str, now: SystemTime) -> Option<Remembered> {
         members: members.lines().filter_map(member).take(MembersMax::MAX).collect(),
         forgotten: members.lines().filter_map(forgotten).collect(),
     };
-    for expired in memory.members.iter().filter(|member| member.has_expired()) {
+    for expired in memory.members.iter().filter(|member| member.has_expired) {
         memory.forgotten.retain(|(id, _)| *id != expired.id);
     }
     Some(Remembered { memory, setup: setup(members) })
@@ -288,7 +288,7 @@ pub(crate) mod tests {
     fn the_expired_member_and_the_services_of_b7207db_are_read() {
         let text = include_str!("../../../../tests/released/b7207db/members");
         let Remembered { memory, setup } = parse(text, SystemTime::UNIX_EPOCH).expect("valid");
-        let expired = memory.members.iter().filter(|member| member.has_expired());
+        let expired = memory.members.iter().filter(|member| member.has_expired);
         assert!(expired.map(|member| member.name.as_str()).eq(["expired"]));
         assert_eq!((memory.members.len(), memory.forgotten.len()), (8, 0));
         assert_eq!(setup.expect("a setup").inventories.of_hosts.len(), 3);

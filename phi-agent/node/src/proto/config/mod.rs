@@ -14,7 +14,7 @@ use phi_core::ported::CAPACITY_MAX;
 use thiserror::Error;
 
 use crate::ident::{Incarnation, Name, NodeId};
-use crate::wire::{INTERVAL_MAX, INTERVAL_MIN, Identity, Interval, Labels};
+use crate::wire::{INTERVAL_MAX, INTERVAL_MIN, Identity, Interval, Labels, SPOKEN, Versions};
 
 pub use detection::{Detection, ModelKind};
 pub use model::{Arrivals, WindowStorage};
@@ -119,6 +119,9 @@ pub struct Config {
     /// The protocol rules that are on. Only the simulator switches any off.
     #[doc(hidden)]
     pub safeguards: Safeguards,
+    /// The versions of the format that it speaks. Only tests and the simulator narrow them.
+    #[doc(hidden)]
+    pub versions: Versions,
     /// The most members that it knows. If the table is full, the member that has been gone for
     /// longest makes room. If none is gone, joining nodes are refused.
     pub members_max: MembersMax,
@@ -154,6 +157,7 @@ impl Config {
             detection,
             observers,
             safeguards,
+            versions: SPOKEN,
             members_max,
             members_per_address,
             forget_after: FORGET_AFTER,

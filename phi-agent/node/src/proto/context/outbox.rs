@@ -53,12 +53,8 @@ impl Outbox {
     }
 
     /// Opens a datagram, and returns its body.
-    pub(crate) fn open<'a>(
-        &mut self,
-        sealed: &Envelope<'a>,
-        kind: u8,
-    ) -> Result<Cow<'a, [u8]>, DropReason> {
-        self.sealer.open_as(sealed, kind).map_err(|Unopened| DropReason::Unopened)
+    pub(crate) fn open<'a>(&mut self, sealed: &Envelope<'a>) -> Result<Cow<'a, [u8]>, DropReason> {
+        self.sealer.open(sealed).map_err(|Unopened| DropReason::Unopened)
     }
 
     /// Uses these keys from now on.

@@ -18,8 +18,7 @@ use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
 use crate::proto::timing;
-use crate::wire::extension::SharedProof;
-use crate::wire::{Ack, Heartbeat, Message, Probe, Relay, Span};
+use crate::wire::{Ack, Heartbeat, Message, Probe, Relay, SharedProof, Span};
 
 /// The times in messages are whole numbers of this, rounded down.
 const TICK: Duration = Duration::from_micros(1);
@@ -123,7 +122,7 @@ pub(crate) fn on_heartbeat(
                 net.routes.remove(id);
                 majority::on_answer(id, sent, members, &net.cx);
             }
-            if let Some(proof) = SharedProof::among(&heartbeat.rumors) {
+            if let Some(proof) = heartbeat.proof {
                 let arrived = heartbeat.sent.0.get().checked_sub(echo.held.get());
                 majority::on_shared((id, sent), SharedProof { arrived, ..proof }, members, &net.cx);
             }
@@ -163,7 +162,8 @@ pub(crate) fn on_probe(
         echo: probe.sent,
         stall: Span::of(net.cx.longest_stall()),
         accused: members.get(from.id).and_then(Member::accused),
-        rumors: majority::with_proof(proof, net.piggybacked_rumors()),
+        proof,
+        rumors: net.piggybacked_rumors(),
     };
     messages::send(from.id, Message::Ack(ack), members, net);
     heard?;
@@ -195,7 +195,7 @@ pub(crate) fn on_ack(
     is_heard(members, net);
     net.routes.remove(id);
     majority::on_answer(id, sent, members, &net.cx);
-    if let Some(proof) = SharedProof::among(&ack.rumors) {
+    if let Some(proof) = ack.proof {
         majority::on_shared((id, sent), proof, members, &net.cx);
     }
     // Its answer shows both: it is alive, and it heard the probe.

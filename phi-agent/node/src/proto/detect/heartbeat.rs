@@ -11,8 +11,7 @@ use crate::proto::membership::{Membership, lookup, majority};
 use crate::proto::send::{Transport, messages};
 use crate::proto::table::{Table, digest};
 use crate::proto::watch::Watch;
-use crate::wire::extension::SharedProof;
-use crate::wire::{Heartbeat, Message, Rumors, Span};
+use crate::wire::{Heartbeat, Message, Rumors, SharedProof, Span};
 
 /// Begins the beat that was due at `due`. Each neighbour gets its heartbeat when its turn comes.
 pub(crate) fn begin_beat(due: Timestamp, table: &Table, cx: &mut Context) {
@@ -50,11 +49,8 @@ pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
         stall: Span::of(net.cx.longest_stall()),
         hello: is_established && watch.take_hello(),
         table,
-        rumors: if is_established {
-            majority::with_proof(proof, net.piggybacked_rumors())
-        } else {
-            Rumors::default()
-        },
+        proof,
+        rumors: if is_established { net.piggybacked_rumors() } else { Rumors::default() },
     };
     let is_first = heartbeat.hello;
     messages::send(id, Message::Heartbeat(heartbeat), members, net);

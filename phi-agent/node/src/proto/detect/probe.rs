@@ -66,7 +66,7 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
 /// Returns whether a refusal quotes what this node sent since it last heard `id`. Others are old or
 /// made up, because a session can be read off the wire.
 fn is_caused(quoted: &[u8], id: NodeId, table: &Table, cx: &Context) -> bool {
-    let Ok(header) = Header::parse_any(quoted) else { return false };
+    let Ok(header) = Header::parse(quoted) else { return false };
     header.session == cx.outbox.session()
         && header.sequence <= cx.outbox.sealer().sequence()
         && table.get(id).is_some_and(|member| member.seals.is_unanswered(header.sequence))
@@ -87,7 +87,7 @@ pub(crate) fn on_unreachable(
 ) {
     // Only a datagram of this session can have caused it.
     let own = net.cx.outbox.session();
-    if Header::parse_any(quoted).is_ok_and(|header| header.session == own) {
+    if Header::parse(quoted).is_ok_and(|header| header.session == own) {
         hello::on_refusal(to, members, net);
     }
     let there = refusing(to, quoted, members, &net.cx);

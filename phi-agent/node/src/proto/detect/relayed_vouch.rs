@@ -16,7 +16,7 @@ use crate::proto::membership::{Membership, verify};
 use crate::proto::send::{Transport, messages};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
-use crate::wire::extension::RelayedVouch;
+use crate::wire::{RelayedVouch, Rumor};
 
 pub(crate) fn on_relayed_vouch(
     from: Sender,
@@ -30,7 +30,7 @@ pub(crate) fn on_relayed_vouch(
         return Err(DropReason::Gone);
     }
     let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
-    if !news.is_about(member.state.incarnation) || subject == from.id {
+    if news.start != member.state.incarnation.start || subject == from.id {
         return Err(DropReason::Stale);
     }
     let (life, heard) = (from.arrived - age.get(), from.arrived - heard.get());
@@ -53,12 +53,12 @@ pub(crate) fn pass_back(
     if !net.cx.has(Safeguard::Hearsay) {
         return;
     }
-    let Some(rumor) = news.passed_back(net.cx.since(from.arrived)) else { return };
+    let Some(passed_back) = news.passed_back(net.cx.since(from.arrived)) else { return };
     let askers = relays.take_unanswered(news.subject, net.cx.now);
     for asker in askers.into_iter().filter(|asker| *asker != from.id) {
         keep_as_bridge(from.id, table, net);
         net.detours.on_helped(asker, net.cx.me.interval(), net.cx.now);
-        messages::send_rumor(asker, rumor.clone(), table, net);
+        messages::send_rumor(asker, Rumor::RelayedVouch(passed_back), table, net);
     }
 }
 
@@ -111,11 +111,9 @@ mod tests {
 
     #[test]
     fn hearsay_ages_on_its_way_and_does_not_circle_forever() {
-        let next = |news: &RelayedVouch| {
-            RelayedVouch::in_rumor(&news.passed_back(Duration::from_secs(1))?)
-        };
+        let next = |news: &RelayedVouch| news.passed_back(Duration::from_secs(1));
         let last = std::iter::successors(Some(about(FIRST)), next).take(99).last().unwrap();
         assert_eq!(last.age.get(), Duration::from_millis(15_001));
-        assert!(last.is_about(FIRST));
+        assert_eq!(last.start, FIRST.start);
     }
 }

@@ -159,7 +159,7 @@ impl Witness {
         if self.absent.is_empty() && !self.targets.values().any(Target::is_failing) {
             return false; // the usual case, which must be cheap
         }
-        let Ok(Header { session, .. }) = Header::parse_any(bytes) else { return false };
+        let Ok(Header { session, .. }) = Header::parse(bytes) else { return false };
         let (table, now) = (records.table, records.cx.now);
         let id = table.owner(session).or_else(|| table.at(addr));
         let member = id.and_then(|id| table.get(id)).filter(|it| {

@@ -17,8 +17,7 @@ use crate::proto::send::{Limit, Transport, messages, sync};
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
-use crate::wire::extension::Lookup;
-use crate::wire::{List, Presence, RUMORS_MAX, Rumor, fit_rumors};
+use crate::wire::{Lookup, Presence, RUMORS_MAX, Rumor, Rumors, fit_rumors};
 
 /// The newest tombstones follow each handshake. A member asks for the others.
 const TOMBSTONES_IN_HANDSHAKE: usize = 32;
@@ -45,7 +44,7 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
         return;
     }
     if let Some(peer) = members.draw(1, &mut net.cx.rng, Member::is_established).pop() {
-        let rumors = List::first_of(lookups.into_iter().map(Lookup::to_rumor));
+        let rumors = Rumors::first_of(lookups.into_iter().map(Rumor::Lookup));
         messages::send_rumors(peer, rumors, members, net);
     }
 }
@@ -70,7 +69,7 @@ fn track_counts(members: &mut Membership, cx: &Context) -> bool {
 /// gone by the next beat.
 pub(super) fn on_table(source: NodeId, table: &Table, net: &mut Transport) {
     if let Some(lookup) = more_tombstones(table).filter(|_| net.cx.has(Safeguard::Lookups)) {
-        messages::send_rumor(source, lookup.to_rumor(), table, net);
+        messages::send_rumor(source, Rumor::Lookup(lookup), table, net);
     }
 }
 

@@ -9,16 +9,11 @@ use super::mock::{INCARNATION, Mock, age};
 use crate::ident::NodeId;
 use crate::proto::send::{messages, pages};
 use crate::proto::table::digest;
-use crate::wire::address::AddressNote;
-use crate::wire::extension::{self, Extension};
-use crate::wire::record::Packet;
+use crate::wire::codec::{self, Body};
 use crate::wire::{
-    Ack, Challenge, Cookie, Digest, Envelope, Gossip, Join, List, Message, Page, Query, Report,
-    Rumor, SessionToken, Span, Welcome, fit_page, is_records,
+    Ack, Address, AddressNote, Challenge, Cookie, Digest, Envelope, Gossip, Join, Message, Page,
+    Report, Rumor, Rumors, SPOKEN, SessionToken, Span, Version, Welcome, fit_page,
 };
-
-/// The key proves the agent, so one cookie serves all.
-const COOKIE: Cookie = Cookie([1; 16]);
 
 impl Mocks {
     /// Handles a datagram for the mock at `to`. Returns `None` if it was dropped.
@@ -30,14 +25,14 @@ impl Mocks {
     ) -> Option<()> {
         let index = Mock::index_at(to)?;
         let mock = self.all.get_mut(index).filter(|mock| !mock.is_dead)?;
-        let envelope = Envelope::parse_any(bytes).ok().filter(|it| it.header.key.is_key())?;
-        let body = mock.sealer.open_as(&envelope, *bytes.get(1)?).ok()?;
+        let envelope = Envelope::parse(bytes).ok().filter(|it| it.header.key.is_key())?;
+        let body = mock.sealer.open(&envelope).ok()?;
         self.agent = Some((from, envelope.header.session));
-        if !is_records(bytes) {
-            let message = Message::decode_body(envelope.header.kind, &body).ok()?;
-            return self.on_message(index, message, now);
-        }
-        for answer in self.records.answer(&Packet::decode(&body).ok()?, &mut self.rng, now) {
+        let packet = match codec::decode(envelope.code, &body).ok()? {
+            Body::Message(message) => return self.on_message(index, message, now),
+            Body::Records(packet) => packet,
+        };
+        for answer in self.records.answer(&packet, &mut self.rng, now) {
             self.send_records(index, &answer);
         }
         Some(())
@@ -47,10 +42,11 @@ impl Mocks {
         let mock = self.all.get_mut(index)?;
         let (identity, session_token, runs_for) =
             (mock.identity.clone(), SessionToken::default(), age(now));
+        let own_cookie = Cookie::new(SPOKEN, [1; 16]); // the key proves the agent, so one serves all
         let answer = match message {
-            Message::Hello(_) => Message::Challenge(Challenge { cookie: COOKIE }),
+            Message::Hello(_) => Message::Challenge(Challenge { cookie: own_cookie }),
             Message::Challenge(Challenge { cookie }) => {
-                let challenge = COOKIE;
+                let challenge = own_cookie;
                 let cluster = self.cluster.clone();
                 Message::Join(Join {
                     cookie,
@@ -63,16 +59,16 @@ impl Mocks {
             }
             Message::Join(join) => {
                 self.on_met(index, &join.identity, now);
-                let (cookie, seen_at, table) = (join.challenge, self.agent?.0, self.digest);
+                let (cookie, seen_at) = (join.challenge, self.agent?.0);
                 let accused = None;
                 Message::Welcome(Welcome {
                     cookie,
                     session_token,
+                    version: Version::NEWEST,
                     identity,
                     runs_for,
                     accused,
                     seen_at,
-                    table,
                 })
             }
             Message::Welcome(welcome) => {
@@ -88,14 +84,24 @@ impl Mocks {
                 echo: probe.sent,
                 stall: Span::default(),
                 accused: None,
-                rumors: List::default(),
+                proof: None,
+                rumors: Rumors::default(),
             }),
             Message::Relay(relay) => self.vouch(relay.subject)?,
             Message::Pull(pull) => return self.on_pull(index, &pull.table, now),
-            Message::Query(query) => report(&query, mock.addr),
+            Message::Query(query) => Message::Report(Report {
+                incarnation: INCARNATION,
+                subject: query.subject,
+                sight: None,
+            }),
+            Message::Address(_) => {
+                let note = AddressNote::ArrivedAt(mock.addr);
+                Message::Address(Address { incarnation: INCARNATION, note })
+            }
             // The mocks know all that there is to know, and the agent stays until it is killed.
             Message::Gossip(_)
             | Message::Page(_)
+            | Message::Introduction(_)
             | Message::Ack(_)
             | Message::Report(_)
             | Message::Refused(_)
@@ -110,7 +116,10 @@ impl Mocks {
         self.all.get(*self.by_id.get(&subject)?).filter(|mock| !mock.is_dead)?;
         let age = Span::default();
         let vouch = Rumor::Vouch { subject, incarnation: INCARNATION, age, heard: Some(age) };
-        Some(Message::Gossip(Gossip { incarnation: INCARNATION, rumors: List::first_of([vouch]) }))
+        Some(Message::Gossip(Gossip {
+            incarnation: INCARNATION,
+            rumors: Rumors::first_of([vouch]),
+        }))
     }
 
     /// Answers like a node with a full budget. A mock knows no members that are gone, so it sends
@@ -137,12 +146,4 @@ impl Mocks {
         }
         Some(())
     }
-}
-
-/// Answers a question about the own address, or about a member.
-fn report(query: &Query, own: SocketAddr) -> Message {
-    if let Some(Extension::Address { .. }) = Extension::in_query(query) {
-        return extension::address(AddressNote::ArrivedAt(own), INCARNATION);
-    }
-    Message::Report(Report { incarnation: INCARNATION, subject: query.subject, sight: None })
 }

@@ -15,12 +15,11 @@ use crate::proto::send::{BACKOFF_MAX, messages};
 use crate::proto::table::digest;
 use crate::proto::table::rings::Rings;
 use crate::seal::{Key, Receiver, Ring};
-use crate::wire::extension::SharedProof;
 use crate::wire::record::{Content, Packet, Version};
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::warning::{Note, NoteKind};
 use crate::wire::{
-    Digest, Gossip, Hello, Identity, List, Message, Rumor, SessionToken, WireState, fit_rumors,
+    Digest, Gossip, Hello, Identity, Message, Rumor, SharedProof, WireState, fit_rumors,
 };
 
 /// The least time from a death to its verdict. The verdicts on many take one more interval.
@@ -188,13 +187,13 @@ impl Mocks {
             mock.hellos += 1;
             let wait = self.rng.jittered(wait);
             self.wake(index, now + wait);
-            let hello = Hello { cluster: self.cluster.clone(), padding: [0; 16] };
+            let hello = Hello { cluster: self.cluster.clone(), is_joiner: false };
             self.send(index, Message::Hello(hello));
         } else if self.neighbours.contains(&index) {
             let mut heartbeat = mock.heartbeat(digest::whole(&self.digest), now);
             // As in a real cluster, another member collects the proof of the majority.
-            let cookie = SharedProof { members: self.all.len(), age: INTERVAL, arrived: None };
-            heartbeat.rumors = List::first_of(cookie.to_rumor());
+            let proof = SharedProof { members: self.all.len(), age: INTERVAL, arrived: None };
+            heartbeat.proof = Some(proof);
             self.wake(index, due + INTERVAL);
             self.send(index, Message::Heartbeat(heartbeat));
         }
@@ -270,8 +269,7 @@ impl Mocks {
     ) {
         let mock = self.all.get_mut(index).filter(|mock| !mock.is_dead);
         let Some((mock, (to, session))) = mock.zip(self.agent) else { return };
-        let bytes =
-            seal(mock, &Receiver { session, key: None, session_token: SessionToken::default() });
+        let bytes = seal(mock, &Receiver::in_handshake(session, None));
         self.outbox.extend(bytes.map(|bytes| (mock.addr, to, bytes)));
     }
 }

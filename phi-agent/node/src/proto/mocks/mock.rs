@@ -9,7 +9,7 @@ use crate::ident::{Incarnation, NodeId, SessionId};
 use crate::proto::rng::Rng;
 use crate::seal::{Ring, Sealer};
 use crate::wire::{
-    Cause, Echo, Heartbeat, Identity, Interval, Labels, List, Presence, Reason, SentAt, Span,
+    Cause, Echo, Heartbeat, Identity, Interval, Labels, Presence, Reason, Rumors, SentAt, Span,
     WireState,
 };
 
@@ -96,7 +96,8 @@ impl Mock {
             stall: Span::default(),
             hello: self.beats == 1,
             table,
-            rumors: List::default(),
+            proof: None,
+            rumors: Rumors::default(),
         }
     }
 }

@@ -11,10 +11,9 @@ use crate::proto::diagnose::query;
 use crate::proto::membership::{learn, leave};
 use crate::proto::send::{storm, sync};
 use crate::proto::session::handshake;
-use crate::proto::session::sealing::{self, Body, Opened};
+use crate::proto::session::sealing::{self, Opened};
 use crate::proto::stats::DropReason;
-use crate::wire::extension::Extension;
-use crate::wire::record::Packet;
+use crate::wire::codec::Body;
 use crate::wire::{Message, Refusal};
 
 impl Node {
@@ -67,49 +66,15 @@ impl Node {
 
     /// Handles a message: a handshake of any sender, everything else only of a member.
     fn on_message(&mut self, opened: Opened) -> Result<(), DropReason> {
-        match Extension::decode(&opened.message) {
-            Some(extension) => self.on_extension(extension, &opened),
-            None => self.on_plain(opened),
-        }
-    }
-
-    /// Handles the `extension` that has arrived as the message in `opened`.
-    fn on_extension(
-        &mut self,
-        extension: Extension<'_>,
-        opened: &Opened,
-    ) -> Result<(), DropReason> {
-        let Self { sessions, layers, members, net, .. } = self;
-        match (opened.member, extension) {
-            (_, Extension::Joiner { cluster }) => {
-                if !storm::pass_on(opened.from.addr, cluster, members, net) {
-                    handshake::challenge(opened.from, sessions, net)?;
-                }
-            }
-            (None, _) => return Err(DropReason::Unproven),
-            (Some(from), Extension::Introduction { incarnation, joiner }) => {
-                hearing::hear(from, incarnation, true, members, net)?;
-                storm::on_introduction(joiner, members, net)?;
-            }
-            (Some(from), Extension::Address { incarnation, note }) => {
-                hearing::hear(from, incarnation, true, members, net)?;
-                sessions.translations.on_note(from.id, note, members, net);
-            }
-            (Some(from), Extension::Offer) => {
-                let question = Packet { asks: true, ..Packet::default() };
-                layers.records.on_packet(from.id, &question, members, net)?;
-            }
-        }
-        Ok(())
-    }
-
-    /// Handles a message that carries no extension.
-    fn on_plain(&mut self, opened: Opened) -> Result<(), DropReason> {
         let Opened { from, member, message } = opened;
         let Self { sessions, relays, questions, members, net, .. } = self;
         match (member, message) {
             // A handshake proves its sender by itself.
-            (_, Message::Hello(_)) => handshake::challenge(from, sessions, net),
+            (_, Message::Hello(hello)) => {
+                let is_passed_on =
+                    hello.is_joiner && storm::pass_on(from.addr, &hello.cluster, members, net);
+                if is_passed_on { Ok(()) } else { handshake::challenge(from, sessions, net) }
+            }
             (_, Message::Challenge(it)) => {
                 handshake::on_challenge(from, it, sessions, members, net)
             }
@@ -155,6 +120,15 @@ impl Node {
             (Some(from), Message::Report(it)) => {
                 hearing::hear(from, it.incarnation, true, members, net)?;
                 query::on_report(from, &it, questions, &mut net.cx)
+            }
+            (Some(from), Message::Introduction(it)) => {
+                hearing::hear(from, it.incarnation, true, members, net)?;
+                storm::on_introduction(it.joiner, members, net)
+            }
+            (Some(from), Message::Address(it)) => {
+                hearing::hear(from, it.incarnation, true, members, net)?;
+                sessions.translations.on_note(from.id, it.note, members, net);
+                Ok(())
             }
             (Some(from), Message::Leave(it)) => leave::on_leave(from, it, members, net),
             (Some(from), Message::LeaveAck(it)) => leave::on_leave_ack(from.id, it, &mut net.cx),

@@ -7,8 +7,7 @@ use crate::proto::send::Transport;
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Urgency};
-use crate::wire::extension::{Lookup, RelayedVouch, SharedProof};
-use crate::wire::{Rumor, Rumors};
+use crate::wire::{RelayedVouch, Rumor, Rumors};
 
 /// Handles all rumors of a message. One that is dropped does not stop the others.
 ///
@@ -25,11 +24,13 @@ pub(crate) fn on_rumors(
     let mut result = Ok(());
     let mut lookups = Vec::new();
     for rumor in rumors.as_slice() {
-        match Lookup::in_rumor(rumor) {
-            Some(lookup) => lookups.push(lookup),
-            None if SharedProof::in_rumor(rumor).is_some() => {} // it was read with its answer
-            None => result = on_rumor(from, rumor, relays, members, net).and(result),
+        if let Rumor::Lookup(lookup) = rumor {
+            lookups.push(*lookup);
         }
+        result = on_rumor(from, rumor, relays, members, net).and(result);
+    }
+    for _ in 0..rumors.skipped() {
+        net.cx.outbox.count_drop(DropReason::UnknownRumor);
     }
     lookup::on_lookups(from.id, &lookups, members, net);
     result
@@ -56,9 +57,6 @@ fn on_rumor(
             accuse::on_retraction(from, (*subject, *round), members, net)
         }
         Rumor::Vouch { subject, incarnation, age, heard } => {
-            if let Some(news) = RelayedVouch::in_rumor(rumor) {
-                return relayed_vouch::on_relayed_vouch(from, news, relays, members, net);
-            }
             accuse::on_vouch(from, (*subject, *incarnation), (*age, *heard), members, net)?;
             if let Some(heard) = heard {
                 let news = RelayedVouch::new(*subject, *incarnation, *age, *heard);
@@ -72,6 +70,10 @@ fn on_rumor(
         Rumor::Forget { id, incarnation } => {
             forget::on_order(from, (*id, *incarnation), members, net)
         }
+        Rumor::RelayedVouch(news) => {
+            relayed_vouch::on_relayed_vouch(from, *news, relays, members, net)
+        }
+        Rumor::Lookup(_) => Ok(()), // all lookups of a message get one answer
         Rumor::Cause(cause) => cause::on_cause(from, cause, members, net),
     }
 }

@@ -73,6 +73,8 @@ impl News {
             | Rumor::Vouch { .. }
             | Rumor::Notice { .. }
             | Rumor::Forget { .. }
+            | Rumor::RelayedVouch(_)
+            | Rumor::Lookup(_)
             | Rumor::Cause(_) => None,
         };
         !self.sources.contains(&id) && about != Some(id)
@@ -178,14 +180,17 @@ impl Broadcasts {
 /// concerns.
 fn topic(rumor: &Rumor) -> Option<Topic> {
     match rumor {
-        // A joining node contacts all members by itself. One that has moved does not.
-        Rumor::Presence(it) => (it.placed.refutation > 0).then_some(Topic::Presence(it.id)),
+        // A joining node contacts all members by itself. One that has moved or expired does not.
+        Rumor::Presence(member) => {
+            let has_moved = member.placed.refutation > 0;
+            (has_moved || member.has_expired).then_some(Topic::Presence(member.id))
+        }
         Rumor::Found { id, .. } | Rumor::Forget { id, .. } => Some(Topic::State(*id)),
         Rumor::Accusation(accusation) => Some(Topic::Claim(accusation.subject)),
         Rumor::Retraction { subject, .. } => Some(Topic::Claim(*subject)),
         Rumor::Notice { id, .. } => Some(Topic::Notice(*id)),
         Rumor::Cause(cause) => Some(Topic::Cause(cause.subject)),
-        Rumor::Vouch { .. } => None,
+        Rumor::Vouch { .. } | Rumor::RelayedVouch(_) | Rumor::Lookup(_) => None,
     }
 }
 

@@ -7,11 +7,11 @@ use super::transport::Transport;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::absent::Absent;
 use crate::proto::state::Liveness;
-use crate::proto::table::{Member, Table};
+use crate::proto::table::{Member, SessionTokens, Table};
 use crate::proto::timing;
 use crate::seal::Receiver;
 use crate::wire::{
-    Gossip, Leave, List, Message, Probe, Query, Relay, Rumor, Rumors, Span, WireState, fit_rumors,
+    Gossip, Leave, Message, Probe, Query, Relay, Rumor, Rumors, Span, WireState, fit_rumors,
 };
 
 /// The room on a page, or for rumors that are sent at once (bytes): a datagram without its header,
@@ -22,9 +22,7 @@ pub(crate) const LIST_BYTES: usize = 1_120;
 pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transport) {
     let Some(member) = table.get(id) else { return };
     if let Some(tokens) = member.path.tokens {
-        let key = member.seals.key();
-        let receiver = Receiver { session: member.session, key, session_token: tokens.shown };
-        return net.cx.outbox.send(member.path.source, &receiver, message);
+        return net.cx.outbox.send(member.path.source, &receiver(member, tokens), message);
     }
     // Another member that is gone may never have been there.
     let spacing = timing::HELLO_SPACING.of(net.cx.me.interval()).max(net.slack());
@@ -43,9 +41,15 @@ pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transp
     }
 }
 
+/// Returns how to seal and encode for `member`, whose handshake has brought these `tokens`.
+pub(super) fn receiver(member: &Member, tokens: SessionTokens) -> Receiver {
+    let SessionTokens { shown, version, .. } = tokens;
+    Receiver { session: member.session, key: member.seals.key(), session_token: shown, version }
+}
+
 /// Sends one rumor to a member at once.
 pub(crate) fn send_rumor(id: NodeId, rumor: Rumor, table: &Table, net: &mut Transport) {
-    send_rumors(id, List::first_of([rumor]), table, net);
+    send_rumors(id, Rumors::first_of([rumor]), table, net);
 }
 
 pub(crate) fn send_rumors(id: NodeId, rumors: Rumors, table: &Table, net: &mut Transport) {
@@ -72,7 +76,7 @@ pub(crate) fn send_notice(
 /// Asks `id` what it knows about `subject`.
 pub(crate) fn send_query(id: NodeId, subject: NodeId, table: &Table, net: &mut Transport) {
     let incarnation = net.cx.me.incarnation();
-    let query = Query { incarnation, subject, padding: [0; Query::PADDING] };
+    let query = Query { incarnation, subject };
     send(id, Message::Query(query), table, net);
 }
 

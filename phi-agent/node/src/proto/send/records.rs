@@ -2,12 +2,12 @@
 
 use super::budget::Request;
 use super::limit::Limit;
+use super::messages;
 use super::transport::Transport;
 use crate::ident::NodeId;
 use crate::proto::stats::DropReason;
 use crate::proto::table::Table;
 use crate::proto::timing;
-use crate::seal::Receiver;
 use crate::wire::record::Packet;
 
 /// Sends a packet to a member that this node has met.
@@ -15,9 +15,7 @@ pub(crate) fn send(id: NodeId, packet: &Packet, table: &Table, net: &mut Transpo
     let Some((member, tokens)) = table.get(id).and_then(|it| Some((it, it.path.tokens?))) else {
         return;
     };
-    let to =
-        Receiver { session: member.session, key: member.seals.key(), session_token: tokens.shown };
-    net.cx.outbox.send_records(member.path.source, &to, packet);
+    net.cx.outbox.send_records(member.path.source, &messages::receiver(member, tokens), packet);
 }
 
 /// Sends a packet if the budget allows it. Otherwise it counts as lost.

@@ -25,7 +25,7 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 use crate::proto::wait::{Wait, WaitReason};
 use crate::proto::watch::Watch;
-use crate::wire::extension;
+use crate::wire::{Introduction, Message};
 
 /// A joining node is passed on only once in this time. More of its Hellos wait in the socket.
 const INTRODUCED_FOR: Duration = Duration::from_secs(30);
@@ -77,8 +77,8 @@ pub(crate) fn pass_on(
         return false;
     }
     net.introduced.set(from, now + INTRODUCED_FOR, now);
-    let introduction = extension::introduction(from, net.cx.me.incarnation());
-    messages::send(member, introduction, table, net);
+    let introduction = Introduction { incarnation: net.cx.me.incarnation(), joiner: from };
+    messages::send(member, Message::Introduction(introduction), table, net);
     true
 }
 
@@ -110,8 +110,7 @@ pub(crate) fn stays_silent(addr: SocketAddr, table: &Table, net: &Transport) -> 
 mod tests {
     use super::*;
     use crate::proto::fixture::*;
-    use crate::wire::extension::Extension;
-    use crate::wire::{Kind, Message};
+    use crate::wire::Kind;
 
     fn peer(number: u16) -> SocketAddr {
         ([192, 0, 2, 1], number).into()
@@ -125,20 +124,14 @@ mod tests {
     fn only_a_busy_node_passes_on_and_only_a_joiner_of_its_cluster_once() {
         let (members, mut net) = layers(3);
         let cluster = net.cx.me.config().cluster.clone();
-        let passes_on = |port, hello: &Message, net: &mut Transport| {
-            let Some(Extension::Joiner { cluster }) = Extension::decode(hello) else {
-                return false;
-            };
-            pass_on(peer(port), cluster, &members, net)
-        };
-        let hello = extension::hello(cluster.clone(), true);
-        assert!(!passes_on(1, &hello, &mut net), "it has time");
+        let passes_on =
+            |port, cluster, net: &mut Transport| pass_on(peer(port), cluster, &members, net);
+        assert!(!passes_on(1, &cluster, &mut net), "it has time");
         net.on_datagram(NOW - Duration::from_millis(500));
-        let plain = extension::hello(cluster, false);
-        let foreign = extension::hello("other".parse().unwrap(), true);
-        let passed = [&plain, &foreign, &hello, &hello].map(|hello| passes_on(1, hello, &mut net));
-        assert_eq!((passed, kinds(&mut net)), ([false, false, true, false], vec![Kind::Query]));
-        let forged = (2..9_999).filter(|port| passes_on(*port, &hello, &mut net));
+        let foreign = "other".parse().unwrap();
+        let passed = [&foreign, &cluster, &cluster].map(|cluster| passes_on(1, cluster, &mut net));
+        assert_eq!((passed, kinds(&mut net)), ([false, true, false], vec![Kind::Introduction]));
+        let forged = (2..9_999).filter(|port| passes_on(*port, &cluster, &mut net));
         assert_eq!(forged.count(), 255);
     }
 

@@ -26,7 +26,7 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing::{self, Permille};
 use crate::proto::watch::Watch;
 use crate::seal::Receiver;
-use crate::wire::{Refusal, Rumor, Rumors, SessionToken, extension};
+use crate::wire::{Hello, Message, Refusal, Rumor, Rumors};
 
 /// Rumors on their way, addresses that get hellos, and the limits on all that a node sends.
 #[derive(Debug)]
@@ -224,9 +224,12 @@ impl Transport {
     /// A busy seed may pass the hello of a joining node on to another member.
     fn send_hello(&mut self, addr: SocketAddr, key: KeyId, is_joiner: bool) {
         let session = SessionId::from_bits(0); // not known yet
-        let receiver = Receiver { session, key: Some(key), session_token: SessionToken::default() };
-        let hello = extension::hello(self.cx.me.config().cluster.clone(), is_joiner);
-        self.cx.outbox.send(addr, &receiver, hello);
+        let hello = Hello { cluster: self.cx.me.config().cluster.clone(), is_joiner };
+        self.cx.outbox.send(
+            addr,
+            &Receiver::in_handshake(session, Some(key)),
+            Message::Hello(hello),
+        );
     }
 
     /// Stops looking for the members from before this start, and forgets what they have answered.
@@ -278,7 +281,7 @@ impl Transport {
     /// Records that the agent at `by` refuses this node.
     pub(crate) fn on_refused(&mut self, by: SocketAddr, reason: Refusal) {
         self.contacts.on_refused(by);
-        if self.refusals.add(by, reason) {
+        if self.refusals.add(by, reason, self.cx.now) {
             self.cx.outbox.push(Output::Internal(InternalOutput::Refused { by, reason }));
         }
     }

@@ -1,7 +1,7 @@
 //! Challenges that cost no memory until they are answered.
 //!
 //! ```text
-//! cookie = first 128 bits of HMAC-SHA256(secret, address ‖ session ‖ time slot)
+//! cookie = own versions ‖ 80 bits of HMAC-SHA256(secret, address ‖ session ‖ time slot)
 //! ```
 //!
 //! A sender that returns the cookie receives datagrams at that address, and did so within the last
@@ -14,14 +14,18 @@ use phi_core::Timestamp;
 
 use crate::ident::{NodeId, SessionId};
 use crate::proto::leave_token::{first_half, keyed};
-use crate::wire::{Cookie, LeaveToken, SessionToken};
+use crate::wire::{Cookie, LeaveToken, SessionToken, Versions};
 
 /// The length of a time slot. A cookie is valid for one to two of them.
 const SLOT: Duration = Duration::from_mins(1);
 
 /// A secret that only this process knows.
 #[derive(Clone)]
-pub(crate) struct CookieSecret([u8; 32]);
+pub(crate) struct CookieSecret {
+    bytes: [u8; 32],
+    /// What each cookie of this process names.
+    versions: Versions,
+}
 
 impl std::fmt::Debug for CookieSecret {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
@@ -30,8 +34,8 @@ impl std::fmt::Debug for CookieSecret {
 }
 
 impl CookieSecret {
-    pub(crate) const fn new(secret: [u8; 32]) -> Self {
-        Self(secret)
+    pub(crate) const fn new(bytes: [u8; 32], versions: Versions) -> Self {
+        Self { bytes, versions }
     }
 
     /// Returns the challenge for `session` at `addr`.
@@ -55,25 +59,29 @@ impl CookieSecret {
 
     /// Returns the leave token of a session that follows the one of this process at `now`.
     pub(crate) fn next_session(&self, now: Timestamp) -> LeaveToken {
-        let hash = keyed(&self.0, &[b"next session", &now.as_nanos().to_be_bytes()]);
+        let hash = keyed(&self.bytes, &[b"next session", &now.as_nanos().to_be_bytes()]);
         LeaveToken(first_half(&hash))
     }
 
     /// Returns what `session` at `addr` shows this node, once both have proved themselves.
     pub(crate) fn session_token(&self, addr: SocketAddr, session: SessionId) -> SessionToken {
         // No time slot has this number, so a session token tells nothing about any cookie.
-        let Cookie(bytes) = self.of_slot(addr, session, u64::MAX);
+        let bytes = self.hash(addr, session, u64::MAX);
         SessionToken(bytes.first_chunk().copied().unwrap_or_default())
     }
 
     /// Returns a new id, and the leave token of a new session, for a node that had the id `old`.
     pub(crate) fn identity_after(&self, old: NodeId) -> (NodeId, LeaveToken) {
         let old = old.to_bits().to_be_bytes();
-        let bits = |label: &[u8]| first_half(&keyed(&self.0, &[label, &old]));
+        let bits = |label: &[u8]| first_half(&keyed(&self.bytes, &[label, &old]));
         (NodeId::from_bits(u128::from_be_bytes(bits(b"id"))), LeaveToken(bits(b"farewell")))
     }
 
     fn of_slot(&self, addr: SocketAddr, session: SessionId, slot: u64) -> Cookie {
+        Cookie::new(self.versions, self.hash(addr, session, slot))
+    }
+
+    fn hash(&self, addr: SocketAddr, session: SessionId, slot: u64) -> [u8; 16] {
         // One socket may see an IPv4 address in both forms.
         let ip = match addr {
             SocketAddr::V4(addr) => addr.ip().to_ipv6_mapped(),
@@ -85,7 +93,7 @@ impl CookieSecret {
             &session.to_bits().to_be_bytes(),
             &slot.to_be_bytes(),
         ];
-        Cookie(first_half(&keyed(&self.0, &parts)))
+        first_half(&keyed(&self.bytes, &parts))
     }
 }
 
@@ -96,11 +104,12 @@ const fn slot(now: Timestamp) -> u64 {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::wire::SPOKEN;
 
     /// Goal: a cookie holds for its address, session and time, and for no other.
     #[test]
     fn cookies_hold_for_what_they_were_given_for() {
-        let secret = CookieSecret::new([3; 32]);
+        let secret = CookieSecret::new([3; 32], SPOKEN);
         let (addr, session) = (SocketAddr::from(([10, 0, 0, 1], 7)), SessionId::from_bits(9));
         let now = Timestamp::from_nanos(90_000_000_000);
         let cookie = secret.challenge(addr, session, now);
@@ -110,7 +119,9 @@ mod tests {
         assert!(!secret.accepts(cookie, addr, session, later(120)), "too old");
         assert!(!secret.accepts(cookie, SocketAddr::from(([10, 0, 0, 1], 8)), session, now));
         assert!(!secret.accepts(cookie, addr, SessionId::from_bits(8), now));
-        assert!(!CookieSecret::new([4; 32]).accepts(cookie, addr, session, now));
+        assert!(!CookieSecret::new([4; 32], SPOKEN).accepts(cookie, addr, session, now));
+        let downgraded = Cookie::new(Versions::only(crate::wire::Version::UNNAMED), cookie.0);
+        assert!(!secret.accepts(downgraded, addr, session, now));
         assert!(!format!("{secret:?}").contains('3'));
     }
 }

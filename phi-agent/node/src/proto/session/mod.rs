@@ -27,7 +27,7 @@ mod tests {
     #[test]
     fn a_slow_challenge_still_draws_one_join() {
         let (mut members, mut net) = layers(0);
-        let (mut sessions, peer) = (Sessions::new(&[0; 32], NOW), presence(1));
+        let (mut sessions, peer) = (Sessions::new(&[0; 32], crate::wire::SPOKEN, NOW), presence(1));
         hello::visit(peer.addr, &mut net);
         repair::proceed(&members, &mut net);
         net.cx.now = NOW + std::time::Duration::from_secs(40);

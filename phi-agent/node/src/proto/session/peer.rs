@@ -4,7 +4,7 @@ use std::net::SocketAddr;
 
 use crate::proto::context::Context;
 use crate::seal::Receiver;
-use crate::wire::{Header, Message, SessionToken};
+use crate::wire::{Header, Message, Welcome};
 
 /// Where an unauthenticated peer's datagram came from.
 #[derive(Clone, Copy, Debug)]
@@ -19,8 +19,16 @@ pub(crate) struct UnauthenticatedPeer {
 impl UnauthenticatedPeer {
     /// Sends an answer, under the key of what it answers.
     pub(super) fn answer(self, message: Message, cx: &mut Context) {
-        let Header { session, key, .. } = self.header;
-        let receiver = Receiver { session, key: Some(key), session_token: SessionToken::default() };
-        cx.outbox.send(self.addr, &receiver, message);
+        cx.outbox.send(self.addr, &self.receiver(), message);
+    }
+
+    /// Sends the first answer that depends on the version.
+    pub(super) fn welcome(self, welcome: Welcome, cx: &mut Context) {
+        let receiver = Receiver { version: welcome.version, ..self.receiver() };
+        cx.outbox.send(self.addr, &receiver, Message::Welcome(welcome));
+    }
+
+    fn receiver(self) -> Receiver {
+        Receiver::in_handshake(self.header.session, Some(self.header.key))
     }
 }

@@ -27,10 +27,8 @@ use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
 use crate::proto::timing;
 use crate::seal::Ring;
-use crate::wire::record::Packet;
-use crate::wire::{
-    Cookie, Envelope, Header, Kind, Message, Refusal, Refused, SessionToken, is_records,
-};
+use crate::wire::codec::{self, Body};
+use crate::wire::{Cookie, Envelope, Header, Kind, Message, Refusal, Refused, SessionToken};
 
 /// The members that are asked about a new key in one beat. So a reload is no flood.
 const TRIED_AT_ONCE: usize = 8;
@@ -47,13 +45,6 @@ pub(crate) struct Opened<T = Message> {
     pub(crate) message: T,
 }
 
-/// What a datagram carries.
-#[derive(Debug)]
-pub(crate) enum Body {
-    Message(Message),
-    Records(Packet),
-}
-
 /// Opens a datagram. Unauthenticated peers get no further than the header, unless they say who they
 /// are.
 pub(crate) fn open(
@@ -63,7 +54,7 @@ pub(crate) fn open(
     members: &mut Membership,
     net: &mut Transport,
 ) -> Result<Opened<Body>, DropReason> {
-    let envelope = Envelope::parse_any(bytes)?;
+    let envelope = Envelope::parse(bytes)?;
     let header = envelope.header;
     if !net.cx.outbox.sealer().ring().holds(header.key) {
         on_unknown_key(addr, header, members, net);
@@ -75,7 +66,7 @@ pub(crate) fn open(
     if header.key.is_key() {
         check_copy(header, members)?;
     }
-    let body = net.cx.outbox.open(&envelope, bytes.get(1).copied().unwrap_or_default())?;
+    let body = net.cx.outbox.open(&envelope)?;
     let from = UnauthenticatedPeer { addr, header, bytes: bytes.len() };
     let is_handshake = header.kind.is_handshake();
     // A node that leaves meets further members only if none of the others has confirmed that.
@@ -99,11 +90,7 @@ pub(crate) fn open(
         handshake::challenge(from, sessions, net)?;
         return Err(DropReason::Unproven);
     }
-    let message = if is_records(bytes) {
-        Body::Records(Packet::decode(&body)?)
-    } else {
-        Body::Message(Message::decode_body(header.kind, &body)?)
-    };
+    let message = codec::decode(envelope.code, &body)?;
     if let Body::Message(Message::Refused(refused)) = &message
         && !net.cx.me.is_running()
     {

@@ -11,6 +11,7 @@ use super::paths::Paths;
 use super::reroute::Reroutes;
 use super::translation::Translations;
 use crate::proto::leave_token::keyed;
+use crate::wire::Versions;
 
 /// The most challenges in a second. A large cluster that starts at once needs about as many.
 const CHALLENGES_MAX: u32 = 1_000;
@@ -34,9 +35,9 @@ pub(crate) struct Sessions {
 }
 
 impl Sessions {
-    pub(crate) fn new(seed: &[u8; 32], now: Timestamp) -> Self {
+    pub(crate) fn new(seed: &[u8; 32], versions: Versions, now: Timestamp) -> Self {
         Self {
-            secret: CookieSecret::new(keyed(seed, &[b"proofs"])),
+            secret: CookieSecret::new(keyed(seed, &[b"proofs"]), versions),
             denials: Denials::default(),
             paths: Paths::default(),
             reroutes: Reroutes::default(),

@@ -25,8 +25,7 @@ use crate::ident::NodeId;
 use crate::proto::membership::Membership;
 use crate::proto::send::{Transport, messages};
 use crate::proto::table::Table;
-use crate::wire::address::AddressNote;
-use crate::wire::extension;
+use crate::wire::{Address, AddressNote, Message};
 
 /// The most members that are asked at a time.
 const ASKED_MAX: usize = 64;
@@ -160,5 +159,6 @@ fn list_at(addr: SocketAddr, id: NodeId, members: &mut Membership, net: &mut Tra
 }
 
 fn send(id: NodeId, note: AddressNote, table: &Table, net: &mut Transport) {
-    messages::send(id, extension::address(note, net.cx.me.incarnation()), table, net);
+    let incarnation = net.cx.me.incarnation();
+    messages::send(id, Message::Address(Address { incarnation, note }), table, net);
 }

@@ -4,7 +4,7 @@ use phi_core::Timestamp;
 
 use crate::ident::KeyId;
 use crate::seal::{Sealer, Window};
-use crate::wire::{Header, SessionToken};
+use crate::wire::{Header, SessionToken, Version};
 
 /// The keys that a member and this node use, and what has arrived from its process.
 #[derive(Clone, Debug, Default)]
@@ -18,13 +18,15 @@ pub(crate) struct Seals {
     sent_before: u64,
 }
 
-/// What two members show each other on every datagram in plaintext.
+/// What two members show each other on every datagram in plaintext, and how they encode it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) struct SessionTokens {
     /// What this node shows the member.
     pub(crate) shown: SessionToken,
     /// What the member shows this node.
     pub(crate) expected: SessionToken,
+    /// The version of the format that their handshake has agreed on.
+    pub(crate) version: Version,
 }
 
 impl Seals {

@@ -72,7 +72,7 @@ impl Member {
         let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
         // Otherwise the disk of this node would be the second source after a restart.
         let placed = if self.claims.is_addr_unconfirmed {
-            Presence::SINGLE_SOURCE
+            Presence::BEFORE_ANY_START
         } else {
             self.path.placed
         };
@@ -87,6 +87,8 @@ impl Member {
             placed,
             wire_state: self.state.wire_state(now),
             lasted: Span::of(lasted.unwrap_or_default()),
+            is_single_source: placed == Presence::BEFORE_ANY_START,
+            has_expired: false,
             cause: self.known_cause().cloned(),
         };
         if self.has_expired() { presence.into_expired() } else { presence }

@@ -276,6 +276,7 @@ mod tests {
             stall: Span::of(4 * SECOND),
             hello: false,
             table: 0,
+            proof: None,
             rumors: Rumors::default(),
         };
         watch.record(&heartbeat, at(15_000), true).expect("new");

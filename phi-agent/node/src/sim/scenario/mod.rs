@@ -29,7 +29,7 @@ use super::rng::SimRng;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::{Config, FORGET_AFTER, Profile};
 use crate::sim::spelling::nearest;
-use crate::wire::Labels;
+use crate::wire::{Labels, SPOKEN, Versions};
 pub(super) use deploys::{Deploys, Legacy, Step, Stop};
 pub(super) use inner::InnerMembers;
 pub use mixed::random_faults;
@@ -72,6 +72,8 @@ pub struct Scenario {
     pub measure_from: Duration,
     /// The protocol rules that are on.
     pub(super) safeguards: Safeguards,
+    /// Whether every other process speaks only the oldest version of the format.
+    pub(super) mixes_versions: bool,
     /// How far its runs have come.
     pub progress: Progress,
     /// The numbers of the keys that all hosts have at first. 0 is plaintext.
@@ -213,6 +215,7 @@ impl Scenario {
             bounds: Bounds::default(),
             measure_from: Duration::ZERO,
             safeguards: Safeguards::default(),
+            mixes_versions: false,
             progress: Progress::default(),
             keys: BTreeSet::from([0]),
             forget_after: FORGET_AFTER,
@@ -270,7 +273,17 @@ impl Scenario {
         let config = Config::new(id, name, start, self.interval).ok()?;
         let config = config.with_labels(self.labels.get(index).cloned().unwrap_or_default());
         let Self { safeguards, forget_after, .. } = *self;
-        Some(Config { detection, safeguards, forget_after, ..config })
+        let is_old =
+            self.mixes_versions && index.is_multiple_of(2) == start.start.is_multiple_of(2);
+        let versions = if is_old { Versions::only(SPOKEN.oldest) } else { SPOKEN };
+        Some(Config { detection, safeguards, versions, forget_after, ..config })
+    }
+
+    /// Lets half of the members speak only the oldest version of the format. Each restart upgrades
+    /// its member, or rolls it back.
+    #[must_use]
+    pub fn with_mixed_versions(self) -> Self {
+        Self { mixes_versions: true, ..self }
     }
 
     /// Returns the number in the name of the member on the host `index`.

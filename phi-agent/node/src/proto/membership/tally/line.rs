@@ -1,6 +1,6 @@
 //! The line of members that collect proofs for all, and the age of its proof at which a node acts.
 //!
-//! The 16 lowest ids that are up and pass proofs on stand in line, whether they answer or not.
+//! The 16 lowest ids that are up stand in line, whether they answer or not.
 //!
 //! | place in line | picks a proof up | collects answers | probes in an interval |
 //! |---|---|---|---|

@@ -7,7 +7,6 @@ use super::faults::{alarms, assert_all_up};
 use super::identity::assert_all_are_members;
 use super::sealed::ring;
 use crate::proto::test_network::{NOWHERE, Net, addr, config, id, second};
-use crate::wire::extension::Extension;
 use crate::wire::{Datagram, Header, Kind};
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -182,7 +181,6 @@ fn a_busy_seed_is_rarely_asked_for_its_address() {
     net.start(2, config(2, 1), &[addr(1)]);
     net.run(9 * SECOND);
     let sent = net.transmissions.iter().filter_map(|(_, _, bytes)| Datagram::decode(bytes).ok());
-    let asks =
-        |it: &Datagram| matches!(Extension::decode(&it.message), Some(Extension::Address { .. }));
+    let asks = |sent: &Datagram| sent.message.kind() == Kind::Address;
     assert_eq!(sent.filter(asks).count(), 2);
 }

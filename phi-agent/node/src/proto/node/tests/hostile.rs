@@ -14,7 +14,7 @@ use crate::proto::{DropReason, Event, Liveness};
 use crate::wire::{
     Accusation, Challenge, Cookie, Datagram, Digest, Echo, Gossip, Grounds, Header, Heartbeat,
     Hello, Interval, Join, Kind, Labels, Leave, LeaveToken, List, Message, Page, Presence, Pull,
-    Refusal, Refused, Relay, Rumor, SentAt, SessionToken, Span, WireState,
+    Refusal, Refused, Relay, Rumor, Rumors, SentAt, SessionToken, Span, WireState,
 };
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -47,7 +47,8 @@ fn heartbeat(incarnation: Incarnation, number: u64) -> Heartbeat {
         stall: Span::MAX,
         hello: false,
         table: 0,
-        rumors: List::first_of([]),
+        proof: None,
+        rumors: Rumors::default(),
     }
 }
 
@@ -57,7 +58,7 @@ fn interval() -> Interval {
 
 /// Delivers `rumors` to host 1, as if member `index` had sent them.
 fn send_rumors_to_1(net: &mut Net, index: u16, rumors: Vec<Rumor>) {
-    let gossip = Gossip { incarnation: FIRST, rumors: List::first_of(rumors) };
+    let gossip = Gossip { incarnation: FIRST, rumors: Rumors::first_of(rumors) };
     let bytes = from_member(net, index, Message::Gossip(gossip));
     net.deliver(1, addr(index), &bytes);
 }
@@ -86,6 +87,8 @@ pub(super) fn fake_member(number: u32) -> Presence {
         placed: FIRST,
         wire_state: WireState::Alive,
         lasted: Span::default(),
+        is_single_source: false,
+        has_expired: false,
         cause: None,
     }
 }
@@ -200,7 +203,7 @@ fn a_session_and_a_false_address_are_not_enough() {
             back_within: Some(Span::of(SECOND)),
             leave_token: FORGED,
         }),
-        Message::Gossip(Gossip { incarnation: FIRST, rumors: List::first_of([found]) }),
+        Message::Gossip(Gossip { incarnation: FIRST, rumors: Rumors::first_of([found]) }),
         Message::Heartbeat(heartbeat(Incarnation::of_start(2), 1 << 40)),
         Message::Refused(refused),
     ] {
@@ -224,7 +227,7 @@ fn an_unauthenticated_peer_cannot_keep_a_node_from_its_seed() {
         if second == 10 {
             net.partition(&[3], &[1, 2], false);
         }
-        let hello = Hello { cluster: "phi".parse().expect("a name"), padding: [0; 16] };
+        let hello = Hello { cluster: "phi".parse().expect("a name"), is_joiner: false };
         let (session, session_token) = (session_of(&net, 3), SessionToken::default());
         let own =
             Datagram { session, sequence: 1 << 40, session_token, message: Message::Hello(hello) };
@@ -351,7 +354,7 @@ fn non_observers_of_1(net: &Net, count: u16) -> Vec<u16> {
 
 /// Delivers one rumor to host `to`, as if member `liar` had sent it.
 pub(crate) fn send_rumor(net: &mut Net, liar: u16, to: u16, rumor: Rumor) {
-    let gossip = Gossip { incarnation: FIRST, rumors: List::first_of([rumor]) };
+    let gossip = Gossip { incarnation: FIRST, rumors: Rumors::first_of([rumor]) };
     let bytes = datagram(net, liar, to, Message::Gossip(gossip));
     net.deliver(to, addr(liar), &bytes);
 }
@@ -597,9 +600,9 @@ fn accusations_and_retractions_are_not_passed_on() {
     idle.transmissions.clear();
     idle.run(SECOND);
     // Nodes also probe links at random, whether or not anybody lies.
-    // Such a probe and its answer may be records, which count as pages.
-    let headers = idle.transmissions.iter().filter_map(|it| Header::parse_any(&it.2).ok());
-    let is_link_probe = |it: &Header| matches!(it.kind, Kind::Probe | Kind::Ack | Kind::Page);
+    // Such a probe and its answer may be records.
+    let headers = idle.transmissions.iter().filter_map(|it| Header::parse(&it.2).ok());
+    let is_link_probe = |it: &Header| matches!(it.kind, Kind::Probe | Kind::Ack | Kind::Records);
     let link_probes = headers.filter(is_link_probe).count();
     let sent = net.transmissions.len() - link_probes;
     // In this second, ten idle members send 50 heartbeats, one to each of five neighbours.
@@ -697,7 +700,7 @@ fn a_session_cannot_be_stolen() {
         answer.map(|(_, _, bytes)| Datagram::decode(bytes).expect("legal").message)
     };
     let cluster: crate::ident::Name = "phi".parse().expect("a name");
-    let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
+    let hello = Message::Hello(Hello { cluster: cluster.clone(), is_joiner: false });
     let Some(Message::Challenge(challenge)) = request(&mut net, hello) else {
         panic!("a hello must be answered with a challenge")
     };
@@ -761,7 +764,7 @@ fn one_address_has_few_members() {
             Some(Datagram::decode(answer).expect("legal").message)
         };
         let cluster: crate::ident::Name = "phi".parse().expect("a name");
-        let hello = Message::Hello(Hello { cluster: cluster.clone(), padding: [0; 16] });
+        let hello = Message::Hello(Hello { cluster: cluster.clone(), is_joiner: false });
         let Some(Message::Challenge(Challenge { cookie })) = send(hello) else {
             panic!("no proof")
         };

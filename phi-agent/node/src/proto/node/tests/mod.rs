@@ -23,3 +23,4 @@ mod single_source;
 mod standing;
 mod turnover;
 mod unlike;
+mod versions;

@@ -88,7 +88,7 @@ fn all_members_know_since_when() {
 fn questions_and_answers_are_limited() {
     let mut net = Net::cluster(4);
     net.transmissions.clear();
-    let query = Query { incarnation: FIRST, subject: id(3), padding: [0; Query::PADDING] };
+    let query = Query { incarnation: FIRST, subject: id(3) };
     let query = from_member(&net, 2, Message::Query(query));
     (0..1_000).for_each(|_| net.deliver(1, addr(2), &query));
     let is_report = |bytes: &[u8]| {
