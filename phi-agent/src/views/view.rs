@@ -267,7 +267,7 @@ impl MemberView {
             labels: label_table(&member.labels),
             values: member.values.iter().map(|(key, value)| (key.into(), value.into())).collect(),
             embedded: member.detail.is_embedded,
-            single_source: member.detail.rests_on_one_source,
+            single_source: member.detail.is_unroutable,
             version: member.version.clone().map(String::from),
             observed: member.detail.observed,
             told_by: Vec::new(),

@@ -52,7 +52,7 @@ struct Item<'a> {
     id: NodeId,
     addr: SocketAddr,
     liveness: Liveness,
-    rests_on_one_source: bool,
+    is_unroutable: bool,
     instance: Option<&'a ServiceObservation>,
 }
 
@@ -97,7 +97,7 @@ impl<'a> Sources<'a> {
             Some(Candidate {
                 item: Item { instance: Some(instance), ..host.item },
                 labels: host.labels,
-                facts: if host.item.rests_on_one_source { host.facts } else { instance.facts() },
+                facts: if host.item.is_unroutable { host.facts } else { instance.facts() },
                 level: instance.listed_level(host.level),
             })
         };
@@ -111,10 +111,10 @@ impl<'a> Sources<'a> {
             None if id == own.id => (&own.name, self.own_addr, &own.labels, Liveness::Up),
             None => return None,
         };
-        let rests_on_one_source = self.node.member(id).is_some_and(Member::rests_on_one_source);
-        let is_usable = liveness == Liveness::Up && !rests_on_one_source;
+        let is_unroutable = self.node.member(id).is_some_and(Member::is_unroutable);
+        let is_usable = liveness == Liveness::Up && !is_unroutable;
         Some(Candidate {
-            item: Item { name, id, addr, liveness, rests_on_one_source, instance: None },
+            item: Item { name, id, addr, liveness, is_unroutable, instance: None },
             labels,
             facts: if is_usable { Facts::STEADY } else { Facts::RULED_OUT },
             level: self.node.suspicion(id, self.now),
@@ -145,7 +145,7 @@ fn exclusion(candidate: &Candidate<'_, Item<'_>>, query: &Query) -> Exclusion {
     let is_warned =
         item.liveness == Liveness::Up && (Suspicion::WARNED..Suspicion::ABSENT).contains(level);
     match item.instance {
-        _ if item.rests_on_one_source => Exclusion::SingleSource,
+        _ if item.is_unroutable => Exclusion::SingleSource,
         _ if is_warned && !query.trusts(*level) => Exclusion::Warning,
         Some(instance) => instance.exclusion(),
         None => Exclusion::Member(item.liveness),

@@ -137,7 +137,7 @@ pub struct MemberDetail {
     /// Whether it is a `Cluster` in some program, as far as its last record shows.
     pub is_embedded: bool,
     /// Whether only the word of one other member shows where it is, so that no list has it.
-    pub rests_on_one_source: bool,
+    pub is_unroutable: bool,
     /// Whether that state, and any announcement, may be much older, because this node was stalled.
     pub since_is_bound: bool,
     /// How long its process has been running, if it is there and this node knows.
@@ -200,7 +200,7 @@ impl SelfObservation {
             patience: None,
             last_heartbeat: None,
             detail: MemberDetail {
-                rests_on_one_source: false,
+                is_unroutable: false,
                 is_embedded: false,
                 since_is_bound: false,
                 runs_for: Some(now - self.started),
@@ -269,7 +269,7 @@ impl MemberObservation {
             last_heartbeat: link.and_then(Watch::last_heartbeat),
             detail: MemberDetail {
                 is_embedded: node.records().is_embedded(member.id),
-                rests_on_one_source: member.rests_on_one_source(),
+                is_unroutable: member.is_unroutable(),
                 since_is_bound: false,
                 runs_for: member.runs_for(now),
                 unconfirmed: member.unconfirmed,

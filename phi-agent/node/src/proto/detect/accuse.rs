@@ -21,7 +21,7 @@ use crate::proto::membership::{Membership, claims, evidence, lookup, majority, r
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
-use crate::proto::table::{Sender, Table};
+use crate::proto::table::{Evidence, Sender, Table};
 use crate::proto::timing;
 use crate::proto::watch::{Accusing, Probing};
 use crate::wire::{Accusation, Grounds, Rumor, Span, WireState};
@@ -267,7 +267,9 @@ pub(crate) fn on_vouch(
         return Ok(());
     }
     if let Some((mut member, heard)) = members.get_mut(subject).zip(heard) {
-        *member.is_vouched_mut() |= then(age) >= net.cx.started();
+        if then(age) >= net.cx.started() {
+            member.record_evidence(Evidence::Vouched);
+        }
         verify::on_answer(&mut member, then(heard), &mut net.cx);
         let vouch = majority::Vouch { subject, arrived: from.arrived, age: heard.get() };
         majority::on_vouch(from.id, vouch, members, net);

@@ -106,7 +106,7 @@ fn verdict(member: &Member, own: Option<Accusing>, table: &Table, cx: &Context) 
     let is_silent = member.active_watch().is_some_and(|watch| watch.signs.last() <= then);
     let is_unopposed = own.is_some_and(|own| {
         own.since() <= then
-            && (own.grounds() != Grounds::Deaf || !member.is_reported() || is_silent)
+            && (own.grounds() != Grounds::Deaf || !member.may_be_reported_unmarked() || is_silent)
     });
     if is_unopposed && cx.health.is_connected_since(then) {
         log!(debug, name = %member.name, "Deciding alone: no voter has objected");

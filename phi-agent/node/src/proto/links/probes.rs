@@ -153,7 +153,7 @@ impl Probes {
         let has_others = table.present_count() > table.neighbours().count();
         let is_free = |it: &Member| {
             it.state.liveness == Liveness::Up
-                && it.is_reported()
+                && it.may_be_reported_unmarked()
                 && it.is_observed() != has_others
                 && self.open.iter().all(|open| open.peer != it.id)
         };

@@ -33,7 +33,7 @@ pub(super) struct Inquiry {
 pub(super) struct Origin {
     pub(super) source: NodeId,
     /// Nothing shows that this node can use the reported address.
-    pub(super) is_addr_unconfirmed: bool,
+    pub(super) may_have_private_addr: bool,
 }
 
 impl Inquiries {

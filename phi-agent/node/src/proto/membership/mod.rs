@@ -56,7 +56,7 @@ mod tests {
             let (id, page) =
                 (member.id, Page { incarnation: FIRST, members: List::first_of([member]) });
             let _counted = learn::on_page(from(by), &page, &mut members, &mut net);
-            Some(members.get(id)?.is_reported())
+            Some(members.get(id)?.may_be_reported_unmarked())
         };
         assert_eq!([1, 1, 2].map(|by| report(by, presence(7))), [None, None, Some(true)]);
         assert_eq!(report(1, presence(8)), None);

@@ -47,7 +47,7 @@ impl Node {
         let is_storm_over = |member: &&Member| {
             storm::ends_at(member.addr, &self.members, &self.net) <= self.net.cx.now
         };
-        let members = self.members.present().filter(|member| member.rests_on_one_source());
+        let members = self.members.present().filter(|member| member.is_unroutable());
         let named = members.filter(is_storm_over);
         let ids = List::first_of(named.map(|member| member.id).collect::<Vec<_>>());
         if self.records().draft().single_source != ids {

@@ -70,7 +70,9 @@ pub(crate) fn announce(table: &Table, net: &mut Transport) {
     // `a_node_that_is_behind_announces_less_often` needs that.
     let next = net.cx.after(timing::ANNOUNCE_SPACING) + net.budget.lag(net.cx.now);
     for (id, sources) in net.gossip.take_joiners(next) {
-        let Some(member) = table.get(id).filter(|member| member.is_reported()) else { continue };
+        let Some(member) = table.get(id).filter(|member| member.may_be_reported_unmarked()) else {
+            continue;
+        };
         if is_known_anyway(member, table, net) {
             continue;
         }

@@ -31,8 +31,7 @@ pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transp
         member.absent(),
         None | Some(Absent::Missing | Absent::Down { was_missing: true })
     );
-    let is_given_up =
-        member.path.is_addr_unverified && net.contacts.is_given_up(member.path.source);
+    let is_given_up = member.is_addr_disputed() && net.contacts.is_given_up(member.path.source);
     if is_expected
         && !is_given_up
         && net.contacts.may_send_hello(member.path.source, spacing, net.cx.now)

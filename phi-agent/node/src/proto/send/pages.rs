@@ -67,7 +67,8 @@ fn send_counted(mut transfer: Transfer, table: &Table, net: &mut Transport) {
         |member: &&Member| member.state.liveness.is_absent() && net.join.may_report(member);
     let absent: Vec<&Member> = remaining(transfer, table).filter(is_told).collect();
     let present = table.select(|id| id != to && digest::contains(wanted.present, id));
-    let is_passed_on = |member: &&Member| member.is_reported() || member.is_single_source();
+    let is_passed_on =
+        |member: &&Member| member.may_be_reported_unmarked() || member.is_single_source();
     let mut present: Vec<&Member> =
         present.filter(|member| member.is_present()).filter(is_passed_on).collect();
     // If the budget cuts the answers short, each asker learns of other members. The test

@@ -114,7 +114,7 @@ impl Reroutes {
         let is_usable = table.get(helper).is_some_and(|helper| is_like(addr, helper.path.source));
         match table.get(id).filter(|_| is_usable) {
             // Its NAT has a port for each helper, and none of them will ever answer this node.
-            Some(member) if member.path.is_addr_unverified => {
+            Some(member) if member.is_addr_disputed() => {
                 search.try_unverified(addr, member, table, net);
             }
             Some(member) => search.try_at(addr, member, net),

@@ -10,17 +10,7 @@ use crate::proto::state::{Liveness, State};
 
 /// All that other members and processes claim about one member.
 #[derive(Clone, Debug, Default)]
-#[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(crate) struct Claims {
-    /// Whether two members have said the same about its process.
-    pub(crate) is_confirmed: bool,
-    /// Whether its address was taken from a source that may be the only one to reach it. Only a
-    /// handshake or a second source ends that.
-    pub(crate) is_addr_unconfirmed: bool,
-    /// Whether this node has ever listed it as up or suspect, or remembers it from its disk.
-    pub(crate) exists: bool,
-    /// Whether another member has heard it since this node started.
-    pub(crate) is_vouched: bool,
     /// When another member last showed that it lists this one too.
     pub(crate) shared_at: Option<Timestamp>,
     /// The accusations against it.

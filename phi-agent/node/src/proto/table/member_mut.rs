@@ -8,6 +8,7 @@ use super::claim::UnconfirmedClaim;
 use super::contest::Holder;
 use super::member::Member;
 use super::seals::Seals;
+use super::trust::Evidence;
 use super::votes::Votes;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::state::State;
@@ -42,11 +43,7 @@ impl MemberMut<'_> {
         cause_mut => cause: Option<Cause>,
         heard_again_mut => since_verdict.heard_again: Option<Timestamp>,
         unconfirmed_claim_mut => claims.unconfirmed_claim: Option<Box<UnconfirmedClaim>>,
-        is_addr_unconfirmed_mut => claims.is_addr_unconfirmed: bool,
-        is_addr_unverified_mut => path.is_addr_unverified: bool,
-        is_confirmed_mut => claims.is_confirmed: bool,
         is_translated_mut => path.is_translated: bool,
-        is_vouched_mut => claims.is_vouched: bool,
         votes_mut => claims.votes: Votes,
         labels_mut => labels: Labels,
         may_have_moved_mut => path.may_have_moved: bool,
@@ -55,6 +52,10 @@ impl MemberMut<'_> {
         seals_mut => seals: Seals,
         shared_at_mut => claims.shared_at: Option<Timestamp>,
         unrefused_mut => since_verdict.unrefused: u8,
+    }
+
+    pub(crate) const fn record_evidence(&mut self, evidence: Evidence) {
+        self.0.trust.record(evidence);
     }
 
     pub(crate) fn active_watch_mut(&mut self) -> Option<&mut Watch> {

@@ -1,4 +1,4 @@
-//! How this node reaches a member, and how far it can trust that address.
+//! How this node reaches a member.
 
 use std::net::SocketAddr;
 
@@ -27,9 +27,6 @@ pub(crate) struct Path {
     pub(crate) advertises: bool,
     /// Whether `source` is a service address, which the network translates to the listed one.
     pub(crate) is_translated: bool,
-    /// Whether its two sources gave different addresses, and no handshake has followed. One of them
-    /// may be lying, so its address gets only a few hellos, and no member is told of it.
-    pub(crate) is_addr_unverified: bool,
 }
 
 impl Path {
@@ -44,7 +41,6 @@ impl Path {
             may_have_moved: false,
             advertises: false,
             is_translated: false,
-            is_addr_unverified: false,
         }
     }
 }

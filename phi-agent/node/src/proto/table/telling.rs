@@ -70,12 +70,8 @@ impl Member {
     pub(crate) fn presence(&self, now: Timestamp) -> Presence {
         let gone_for = || (self.history.account != Account::Unknown).then(|| self.lasted(now));
         let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
-        // Otherwise the disk of this node would be the second source after a restart.
-        let placed = if self.claims.is_addr_unconfirmed {
-            Presence::BEFORE_ANY_START
-        } else {
-            self.path.placed
-        };
+        let is_single_source = self.is_reported_with_mark();
+        let placed = if is_single_source { Presence::BEFORE_ANY_START } else { self.path.placed };
         let presence = Presence {
             id: self.id,
             name: self.name.clone(),
@@ -87,7 +83,7 @@ impl Member {
             placed,
             wire_state: self.state.wire_state(now),
             lasted: Span::of(lasted.unwrap_or_default()),
-            is_single_source: placed == Presence::BEFORE_ANY_START,
+            is_single_source,
             has_expired: false,
             cause: self.known_cause().cloned(),
         };

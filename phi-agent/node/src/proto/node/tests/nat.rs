@@ -47,7 +47,7 @@ fn long_hosts_whose_nats_choose_a_port_for_each_destination_list_each_other() {
         net.nodes.remove(&21);
         net.run_ms(8_000);
         assert_eq!(net.holds(20, 21), Some(Liveness::Down));
-        assert!(!net.nodes[&20].member(id(21)).unwrap().is_reported());
+        assert!(!net.nodes[&20].member(id(21)).unwrap().may_be_reported_unmarked());
         assert!(net.host_checks.iter().all(|(by, to)| *by != 20 || to.ip() != public(0).ip()));
     }
 }

@@ -98,8 +98,7 @@ impl Site {
 
     /// Returns the members that `reader` counts, but must not route to.
     fn unrouted(&self, reader: u16) -> Vec<&str> {
-        let unrouted =
-            self.net.node(reader).members().filter(|member| member.rests_on_one_source());
+        let unrouted = self.net.node(reader).members().filter(|member| member.is_unroutable());
         unrouted.map(|member| member.name.as_str()).collect()
     }
 
