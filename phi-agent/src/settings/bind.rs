@@ -20,7 +20,7 @@ const INTERFACE_BYTES_MAX: usize = 15;
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(try_from = "String", into = "String")]
 pub struct Bind {
-    place: BindTarget,
+    target: BindTarget,
     port: u16,
 }
 
@@ -40,7 +40,7 @@ impl Bind {
     /// is the first one. An interface prefers IPv4.
     #[must_use]
     pub fn addr(&self, here: &[LocalAddr]) -> Option<SocketAddr> {
-        let ip = match &self.place {
+        let ip = match &self.target {
             BindTarget::Addr(addr) => {
                 let mut addr = *addr;
                 addr.set_port(self.port);
@@ -73,13 +73,13 @@ impl Bind {
 
     /// Returns whether this names an interface that does not exist.
     pub(crate) fn lacks_interface(&self) -> bool {
-        matches!(&self.place, BindTarget::Interface(name) if if_nametoindex(name.as_str()).is_err())
+        matches!(&self.target, BindTarget::Interface(name) if if_nametoindex(name.as_str()).is_err())
     }
 
     /// Returns whether this is an address, so that it means the same on every host.
     #[must_use]
     pub const fn is_addr(&self) -> bool {
-        matches!(self.place, BindTarget::Addr(_))
+        matches!(self.target, BindTarget::Addr(_))
     }
 }
 
@@ -95,7 +95,7 @@ fn is_in_network(ip: IpAddr, network: IpAddr, prefix: u8) -> bool {
 
 impl From<SocketAddr> for Bind {
     fn from(addr: SocketAddr) -> Self {
-        Self { place: BindTarget::Addr(addr), port: addr.port() }
+        Self { target: BindTarget::Addr(addr), port: addr.port() }
     }
 }
 
@@ -115,27 +115,29 @@ impl FromStr for Bind {
         if let Ok(ip) = bare.parse() {
             return Ok(SocketAddr::new(ip, PORT_DEFAULT).into());
         }
-        let (place, port) = split_port(text).ok_or_else(wrong)?;
-        if place.eq_ignore_ascii_case("localhost") {
+        let (target, port) = split_port(text).ok_or_else(wrong)?;
+        if target.eq_ignore_ascii_case("localhost") {
             return Ok(SocketAddr::from((Ipv4Addr::LOCALHOST, port)).into());
         }
-        let place = match place.split_once('/') {
+        let target = match target.split_once('/') {
             Some((ip, prefix)) => network(ip, prefix),
-            None => interface(place),
+            None => interface(target),
         };
-        Ok(Self { place: place.ok_or_else(wrong)?, port })
+        Ok(Self { target: target.ok_or_else(wrong)?, port })
     }
 }
 
 /// Splits `PLACE:PORT`, where an IPv6 network has brackets. The port is optional.
 fn split_port(text: &str) -> Option<(&str, u16)> {
-    let (place, port) = match text.strip_prefix('[') {
-        Some(rest) => rest.split_once(']').map(|(place, rest)| (place, rest.strip_prefix(':')))?,
+    let (target, port) = match text.strip_prefix('[') {
+        Some(rest) => {
+            rest.split_once(']').map(|(target, rest)| (target, rest.strip_prefix(':')))?
+        }
         // More than one colon without brackets is an IPv6 network without a port.
         None if text.matches(':').count() > 1 => (text, None),
-        None => text.split_once(':').map_or((text, None), |(place, port)| (place, Some(port))),
+        None => text.split_once(':').map_or((text, None), |(target, port)| (target, Some(port))),
     };
-    Some((place, port.map_or(Some(PORT_DEFAULT), |port| port.parse().ok())?))
+    Some((target, port.map_or(Some(PORT_DEFAULT), |port| port.parse().ok())?))
 }
 
 fn network(ip: &str, prefix: &str) -> Option<BindTarget> {
@@ -154,7 +156,7 @@ fn interface(name: &str) -> Option<BindTarget> {
 impl fmt::Display for Bind {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let port = self.port;
-        match &self.place {
+        match &self.target {
             BindTarget::Addr(addr) => addr.fmt(f),
             BindTarget::Network { ip, prefix } if port == PORT_DEFAULT => {
                 write!(f, "{ip}/{prefix}")

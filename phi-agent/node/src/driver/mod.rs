@@ -64,7 +64,7 @@ pub(crate) use thread::start_thread;
 
 /// The part of [`crate::internal`] that is defined here.
 pub(crate) mod internal {
-    pub use super::checks::own_port::read_status;
+    pub use super::checks::health::read_status;
     pub use super::clients::findings::{FindingEvents, FindingSnapshot};
     pub use super::clients::history::Recent;
     pub use super::clients::inquiries::Testimony;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use phi_core::Timestamp;
 
 use super::checks::connects::Connects;
-use super::checks::own_port::listeners;
+use super::checks::health::listeners;
 use super::clients::dates::Dates;
 use super::clients::findings;
 use super::clients::inquiries::{Inquiries, Testimony};

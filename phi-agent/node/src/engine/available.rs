@@ -160,7 +160,7 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::engine::levels::LevelWatch;
+    use crate::engine::embedded::levels::LevelWatch;
     use crate::proto::test_network::{Net, addr, config, id};
     use crate::services::{Reader, Registry, ServiceReason};
     use crate::wire::service::Service;

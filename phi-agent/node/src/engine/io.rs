@@ -9,8 +9,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
+use super::embedded::roster::Update;
 use super::labels::Relabelled;
-use super::roster::Update;
 use crate::findings::FindingEvent;
 use crate::ident::{Name, NodeId};
 use crate::proto;

@@ -71,7 +71,7 @@
 //! node         Input ──▶ the layer that it concerns ──▶ Output
 //! session      opens datagrams; handshake, identity, keys
 //! warnings     tells all members of a silence, before the verdict
-//! hosts        checks the host of an absent agent, and the ports of its services
+//! witnesses    checks the host of an absent agent, and the ports of its services
 //! links        measures and probes links, and reports bad ones
 //! records      replicates what each member says about itself and its surroundings
 //! detect       heartbeats, probes, accusations, verdicts
@@ -95,7 +95,6 @@ mod detect;
 mod diagnose;
 #[cfg(test)]
 mod fixture;
-mod hosts;
 #[cfg(feature = "sim")]
 mod invariant;
 mod io;
@@ -116,6 +115,7 @@ mod timing;
 mod wait;
 mod warnings;
 mod watch;
+mod witnesses;
 
 pub use crate::seal::{Key, ParseKeyError, Ring, RingError};
 pub use crate::wire::{
@@ -137,9 +137,6 @@ pub(crate) use config::Safeguards;
 pub(crate) use config::{FORGET_AFTER, MEMBERS_PER_ADDRESS, Safeguard};
 #[cfg(feature = "sim")]
 pub(crate) use context::WaitChange;
-pub(crate) use hosts::reach;
-pub(crate) use hosts::results::{CheckResults, is_uncheckable};
-pub(crate) use hosts::{LAST_WORDS, recheck_spacing};
 pub(crate) use io::{
     Fault, ForgetError, Heard, InternalInput, InternalOutput, LISTENED_MAX, Memory, SEEDS_MAX,
     SeedState,
@@ -164,6 +161,9 @@ pub(crate) use warnings::RecentWarnings;
 #[cfg(feature = "sim")]
 pub(crate) use watch::Gauge;
 pub(crate) use watch::Watch;
+pub(crate) use witnesses::reach;
+pub(crate) use witnesses::results::{CheckResults, is_uncheckable};
+pub(crate) use witnesses::{LAST_WORDS, recheck_spacing};
 
 /// The part of [`crate::internal`] that is defined here.
 pub(crate) mod internal {
@@ -175,7 +175,7 @@ pub(crate) mod internal {
         EventDetail, Fault, ForgetError, Heard, InternalInput, InternalOutput, LISTENED_MAX,
         Memory, REMEMBERED_MAX, SEEDS_MAX, SeedState,
     };
-    pub use super::membership::forget::EXPIRED_MAX;
+    pub use super::membership::absence::forget::EXPIRED_MAX;
     pub use super::membership::{START_MAX, Setup};
     #[cfg(feature = "sim")]
     pub use super::mocks::{Mocks, Transmit};

@@ -7,8 +7,8 @@ use phi_core::Timestamp;
 
 use super::cluster::board::{Board, ServiceEvent};
 use super::cluster::verdict::{self, Question, Verdict, Who};
-use super::local::last_record::LastRecord;
 use super::local::registry::Registry;
+use super::local::reminder::LastRecord;
 use super::local::saved::Calendar;
 use crate::proto::{Node, Safeguard};
 use crate::readiness::{Readiness, Tracker};

@@ -663,7 +663,7 @@ mod tests {
     fn the_longest_record_fits_wherever_its_services_listen() {
         let mut content = longest(&names(SERVICES_MAX, 64), Values::default());
         for service in &mut content.services {
-            service.place =
+            service.listen_address =
                 ListenAddress::Elsewhere(Some([0x2001, 0xdb8, 0, 0, 0, 0, 0, 1].into()));
         }
         content.set_link_reports(content.link_reports.clone());
@@ -673,13 +673,13 @@ mod tests {
     #[test]
     fn the_details_have_no_port_of_a_service_that_listens_elsewhere() {
         let second = ListenAddress::Elsewhere(Some([192, 0, 2, 2].into()));
-        for place in
+        for listen_address in
             [ListenAddress::Member, ListenAddress::Loopback, ListenAddress::Elsewhere(None), second]
         {
             let port = NonZeroU16::new(80);
             let service = Service {
                 port,
-                place,
+                listen_address,
                 is_declared: true,
                 refuses_check: true,
                 ..Service::new("a".parse().unwrap(), ServiceReason::Alive)
@@ -689,7 +689,7 @@ mod tests {
             assert_eq!(Content::decode(&bytes(&fields)), Ok(content));
             fields.retain(|field| field.0 <= 16);
             let seen = Content::decode(&bytes(&fields)).unwrap().services[0].port;
-            assert_eq!(seen, port.filter(|_| place == ListenAddress::Member));
+            assert_eq!(seen, port.filter(|_| listen_address == ListenAddress::Member));
         }
     }
 
@@ -722,7 +722,10 @@ mod tests {
         assert!(jobs.eq([("backup", Alive, 0), ("failing", Exited, 3), ("new", Starting, 0)]));
         let (sick, local, locked) = (find("sick"), find("local"), find("locked"));
         assert_eq!((sick.failed, sick.message.as_str()), (Some(true), "GET /: status 503"));
-        assert_eq!((local.place, local.port), (ListenAddress::Loopback, NonZeroU16::new(8082)));
+        assert_eq!(
+            (local.listen_address, local.port),
+            (ListenAddress::Loopback, NonZeroU16::new(8082))
+        );
         assert_eq!((locked.refuses_check, locked.failed), (true, Some(false)));
         assert!(sick.is_fallback && find("drains").is_port_closed);
         assert!(find("repaired").reason == Maintenance && find("repaired").maintenance_s > 3_500);

@@ -99,7 +99,7 @@ pub(crate) struct Service {
     pub(crate) failed: Option<bool>,
     /// Its TCP port.
     pub(crate) port: Option<NonZeroU16>,
-    pub(crate) place: ListenAddress,
+    pub(crate) listen_address: ListenAddress,
     /// Whether the settings of its agent declare it.
     pub(crate) is_declared: bool,
     /// Whether the server has refused its declared check, and so has shown that it runs.
@@ -159,7 +159,7 @@ impl Service {
             changes: 0,
             failed: None,
             port: None,
-            place: ListenAddress::Member,
+            listen_address: ListenAddress::Member,
             is_declared: false,
             refuses_check: false,
             was_up: false,
@@ -190,7 +190,7 @@ impl Service {
     /// Returns the port that witnesses try. They connect only to the member's address, where
     /// another server may have the port of a service that listens elsewhere.
     pub(crate) fn witnessed_port(&self) -> Option<NonZeroU16> {
-        self.port.filter(|_| self.place == ListenAddress::Member)
+        self.port.filter(|_| self.listen_address == ListenAddress::Member)
     }
 }
 

@@ -26,7 +26,7 @@ pub(super) struct Extra {
 
 impl Extra {
     pub(super) fn of(service: &Service) -> Self {
-        let place = match service.place {
+        let place = match service.listen_address {
             ListenAddress::Member => 0,
             ListenAddress::Loopback => LOOPBACK,
             ListenAddress::Elsewhere(_) => ELSEWHERE,
@@ -40,11 +40,11 @@ impl Extra {
             Awaits::NextRun => NEXT_RUN,
             Awaits::EndOfOrder => END_OF_ORDER,
         };
-        let port = service.port.filter(|_| service.place != ListenAddress::Member);
+        let port = service.port.filter(|_| service.listen_address != ListenAddress::Member);
         Self {
             flags: place | declared | refuses_check | awaits | was_up | fallback,
             port: port.map_or(0, NonZeroU16::get),
-            ip: service.place.ip(),
+            ip: service.listen_address.ip(),
         }
     }
 
@@ -60,9 +60,9 @@ impl Extra {
             service.awaits = Awaits::EndOfOrder;
         }
         if has(LOOPBACK) {
-            service.place = ListenAddress::Loopback;
+            service.listen_address = ListenAddress::Loopback;
         } else if has(ELSEWHERE) {
-            service.place = ListenAddress::Elsewhere(self.ip);
+            service.listen_address = ListenAddress::Elsewhere(self.ip);
         }
         service.port = NonZeroU16::new(self.port).or(service.port);
     }

@@ -19,7 +19,7 @@ use tokio::sync::Mutex;
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use super::{bare_connect, own_port};
+use super::{bare_connect, health};
 use crate::engine::{Answer, Connect};
 use crate::ident::Name;
 use crate::services::{HostAddresses, OwnCheck};
@@ -82,7 +82,7 @@ async fn check_own(check: &OwnCheck, host: &HostAddresses, lock: Option<Arc<Mute
         Some(lock) => timeout(check.limit, lock.lock_owned()).await.ok(),
         None => None,
     };
-    let (checked, rest) = own_port::check(check, host).await;
+    let (checked, rest) = health::check(check, host).await;
     if let Some(rest) = rest {
         tokio::spawn(async move {
             rest.await;

@@ -2,4 +2,4 @@
 
 mod bare_connect;
 pub(super) mod connects;
-pub(super) mod own_port;
+pub(super) mod health;

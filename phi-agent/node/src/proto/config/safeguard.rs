@@ -90,7 +90,7 @@ pub enum Safeguard {
     /// A recovery in the last record of an absent agent ends the outage of its service.
     LastRecovery,
     /// A helper passes a vouch back to the members that have asked it.
-    Hearsay,
+    RelayedVouches,
     /// A request for help goes the way by which the last news of its subject has come.
     Routes,
     /// The loss of a host is confirmed only with a proof of the majority that is newer.
@@ -145,7 +145,7 @@ impl Safeguard {
         ("repeated-news", Self::RepeatedNews),
         ("confirmed-leave", Self::ConfirmedLeave),
         ("last-recovery", Self::LastRecovery),
-        ("hearsay", Self::Hearsay),
+        ("hearsay", Self::RelayedVouches),
         ("routes", Self::Routes),
         ("fresh-proof", Self::FreshProof),
         ("recheck", Self::Recheck),

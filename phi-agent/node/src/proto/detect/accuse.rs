@@ -17,7 +17,9 @@ use super::{isolation, verdict};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
-use crate::proto::membership::{Membership, claims, evidence, lookup, majority, refute, verify};
+use crate::proto::membership::absence::lookup;
+use crate::proto::membership::claims::{first_hand, refute, verify};
+use crate::proto::membership::{Membership, claims, majority};
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::State;
 use crate::proto::stats::DropReason;
@@ -125,7 +127,7 @@ pub(crate) fn on_accusation(
         return Ok(());
     }
     // The accuser may have been cut off itself, so its view does not count.
-    if !members.is_present(accuser) || evidence::is_back(accuser, members, &net.cx) {
+    if !members.is_present(accuser) || first_hand::is_back(accuser, members, &net.cx) {
         return Err(DropReason::Gone);
     }
     if is_unmet_and_silent(from, accusation, members, net) {

@@ -12,8 +12,11 @@ use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
 use crate::proto::io::Standing;
-use crate::proto::membership::{Membership, claims, majority, refute, verify};
-use crate::proto::send::{Limit, Transport, join, messages, sync};
+use crate::proto::membership::claims::{refute, verify};
+use crate::proto::membership::{Membership, claims, majority};
+use crate::proto::send::greeting::join;
+use crate::proto::send::repair::sync;
+use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::{Liveness, State};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Member, Sender, Table, digest};
@@ -284,7 +287,7 @@ pub(crate) fn on_relay(
 fn pass_on(subject: NodeId, asker: NodeId, is_first: bool, table: &Table, net: &mut Transport) {
     let is_other = |helper: &NodeId| ![asker, subject].contains(helper);
     let helper = match net.route(subject, table) {
-        // Hearsay leaves a request open, so a route must also serve those that follow the first.
+        // A relayed vouch leaves a request open, so a route must also serve those that follow the first.
         Some(via) => Some(via)
             .filter(is_other)
             .filter(|_| net.may(Limit::PassOn, subject, timing::PASS_ON_SPACING)),

@@ -20,7 +20,7 @@ mod tests {
 
     use super::*;
     use crate::proto::fixture::*;
-    use crate::proto::membership::verify;
+    use crate::proto::membership::claims::verify;
     use crate::proto::state::Liveness::{Down, Suspect};
     use crate::proto::test_network::{self, Net};
     use crate::wire::{Accusation, Grounds, Reason};

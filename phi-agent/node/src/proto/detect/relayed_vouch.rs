@@ -5,14 +5,15 @@
 //!           ◀─ relayed ─        ◀─ vouch ──         ◀─ ack ───
 //! ```
 //!
-//! The last helper may have no link to the observer. Hearsay ends a suspicion as a vouch does, but
+//! The last helper may have no link to the observer. A relayed vouch ends a suspicion as a vouch does, but
 //! the majority never learns of it: its proof needs a bound on the age, which each hop loosens.
 
 use super::accuse;
 use super::relays::Relays;
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
-use crate::proto::membership::{Membership, verify};
+use crate::proto::membership::Membership;
+use crate::proto::membership::claims::verify;
 use crate::proto::send::{Transport, messages};
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
@@ -50,7 +51,7 @@ pub(crate) fn pass_back(
     net: &mut Transport,
 ) {
     net.learn_route(news.subject, from.id);
-    if !net.cx.has(Safeguard::Hearsay) {
+    if !net.cx.has(Safeguard::RelayedVouches) {
         return;
     }
     let Some(passed_back) = news.passed_back(net.cx.since(from.arrived)) else { return };
@@ -85,7 +86,7 @@ mod tests {
     }
 
     #[test]
-    fn each_request_gets_hearsay_once_and_stays_open() {
+    fn each_request_gets_a_relayed_vouch_once_and_stays_open() {
         let (mut members, mut net) = layers(4);
         let mut relays = Relays::default();
         for asker in [1, 2] {
@@ -101,7 +102,7 @@ mod tests {
     }
 
     #[test]
-    fn hearsay_about_another_process_is_dropped() {
+    fn a_relayed_vouch_about_another_process_is_dropped() {
         let (mut members, mut net) = layers(4);
         let news = about(Incarnation::of_start(FIRST.start + 1));
         let result =
@@ -110,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn hearsay_ages_on_its_way_and_does_not_circle_forever() {
+    fn a_relayed_vouch_ages_on_its_way_and_does_not_circle_forever() {
         let next = |news: &RelayedVouch| news.passed_back(Duration::from_secs(1));
         let last = std::iter::successors(Some(about(FIRST)), next).take(99).last().unwrap();
         assert_eq!(last.age.get(), Duration::from_millis(15_001));

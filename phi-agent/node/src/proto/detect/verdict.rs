@@ -18,7 +18,8 @@ use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
 use crate::proto::diagnose::cause;
-use crate::proto::membership::{Membership, evidence, verify};
+use crate::proto::membership::Membership;
+use crate::proto::membership::claims::{first_hand, verify};
 use crate::proto::send::Transport;
 use crate::proto::state::{Liveness, State};
 use crate::proto::table::{Member, Procedure, Table, Urgency, VoteResult};
@@ -44,7 +45,7 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
 /// Asks a suspect itself if its accusers have fallen silent without withdrawing. They may have
 /// died, or be cut off, which says nothing about the suspect.
 fn check_if_lapsed(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    if members.is_suspected(id, net.cx.now) || evidence::hears(id, members, &net.cx) {
+    if members.is_suspected(id, net.cx.now) || first_hand::hears(id, members, &net.cx) {
         return;
     }
     let Some(mut member) = members.get_mut(id) else { return };
@@ -84,7 +85,7 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
             net.cx.waits.end(id, Step::Vote);
             cause::record(id, members, &net.cx);
             // The accusers may all be behind one broken link, and a link may have just healed.
-            verify::check(id, State::down(incarnation), Urgency::VoteResult, members, net);
+            verify::check(id, State::down(incarnation), Urgency::Verdict, members, net);
             Timestamp::MAX
         }
         VoteResult::Open(wait) => {

@@ -1,25 +1,23 @@
-//! Membership: which claims are believed, and who joins, leaves or is forgotten.
+//! Decides who is a member, and in which state.
+//!
+//! `web1` watches only a few neighbours itself, and knows all other members from reports. A report
+//! can be old, come from the other side of a partition, or be a lie.
+//!
+//! | module | the question that it answers |
+//! |---|---|
+//! | [`admission`] | `web2` reports an unknown `db7`. Does that exist? |
+//! | [`claims`] | `web2` says that `db1` is down, or that `web1` is. Is that true? |
+//! | [`absence`] | `db1` has left, or has not returned. How long does it stay listed? |
+//! | [`majority`] | Does `web1` still reach most members? |
+//! | [`commit`] | What follows from a change: which timers, rumors and events? |
 //!
 //! This layer owns the table. Higher layers change a state only through [`Membership::apply`].
 
-mod absence;
+pub(crate) mod absence;
+pub(crate) mod admission;
 pub(crate) mod claims;
 mod commit;
-pub(crate) mod evidence;
-pub(crate) mod forget;
-mod inquiry;
-pub(crate) mod learn;
-pub(crate) mod leave;
-pub(crate) mod lookup;
 pub(crate) mod majority;
-pub(crate) mod memory;
-mod quorum;
-pub(crate) mod refute;
-pub(crate) mod search;
-mod single_source;
-mod sources;
-mod tally;
-pub(crate) mod verify;
 
 #[cfg(feature = "sim")]
 pub(crate) use absence::TOMBSTONES_KEPT;
@@ -31,9 +29,10 @@ pub(crate) use commit::Membership;
 mod tests {
     use std::time::Duration;
 
+    use super::admission::learn;
     use super::*;
     use crate::proto::fixture::*;
-    use crate::proto::send::sync;
+    use crate::proto::send::repair::sync;
     use crate::wire::{List, Message, Page, Presence, WireState};
 
     #[test]

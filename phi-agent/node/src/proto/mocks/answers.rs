@@ -7,7 +7,8 @@ use phi_core::Timestamp;
 use super::crowd::Mocks;
 use super::mock::{INCARNATION, Mock, age};
 use crate::ident::NodeId;
-use crate::proto::send::{messages, pages};
+use crate::proto::send::messages;
+use crate::proto::send::repair::pages;
 use crate::proto::table::digest;
 use crate::wire::codec::{self, Body};
 use crate::wire::{

@@ -5,7 +5,7 @@
 //! groups, so it learns of the gap only from their records, and cannot tell which one is to stay.
 
 use super::Node;
-use crate::proto::send::storm;
+use crate::proto::send::greeting::storm;
 use crate::proto::table::Member;
 use crate::wire::List;
 

@@ -7,8 +7,13 @@ use phi_core::Timestamp;
 use super::Node;
 use crate::proto::context::Timer;
 use crate::proto::detect::{duties, heartbeat, isolation, judge, probe, stalls, verdict};
-use crate::proto::membership::{forget, learn, leave, lookup, majority, memory, search, verify};
-use crate::proto::send::{broadcast, hello, sync};
+use crate::proto::membership::absence::{forget, leave, lookup, memory, search};
+use crate::proto::membership::admission::learn;
+use crate::proto::membership::claims::verify;
+use crate::proto::membership::majority;
+use crate::proto::send::greeting::hello;
+use crate::proto::send::news::broadcast;
+use crate::proto::send::repair::sync;
 use crate::proto::session::sealing;
 
 /// The wait with a verdict or with news while datagrams that arrived before it are not read.

@@ -7,7 +7,8 @@ use phi_core::Timestamp;
 use super::chunks;
 use super::store::{Record, Store};
 use crate::ident::NodeId;
-use crate::proto::send::{Transport, records};
+use crate::proto::send::Transport;
+use crate::proto::send::repair::records;
 use crate::proto::table::Table;
 use crate::wire::record::{Chunk, Packet};
 

@@ -15,7 +15,7 @@ use phi_core::Timestamp;
 use super::Records;
 use super::store::Record;
 use crate::ident::{Incarnation, NodeId};
-use crate::proto::membership::forget::Runner;
+use crate::proto::membership::absence::forget::Runner;
 use crate::proto::membership::{Inventories, Inventory, Membership};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
@@ -202,7 +202,7 @@ fn is_worth_saving(member: &Member, content: &Content) -> bool {
 /// Returns whether two records differ only in what changes back by itself.
 fn is_same_inventory(old: &Content, new: &Content) -> bool {
     let is_same_service = |(old, new): (&Service, &Service)| {
-        (&old.name, old.port, old.place) == (&new.name, new.port, new.place)
+        (&old.name, old.port, old.listen_address) == (&new.name, new.port, new.listen_address)
             && (old.is_job(), old.has_job_alarm()) == (new.is_job(), new.has_job_alarm())
     };
     (old.is_reached, old.in_maintenance) == (new.is_reached, new.in_maintenance)

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::ident::Incarnation;
-use crate::proto::membership::refute::refute;
+use crate::proto::membership::claims::refute::refute;
 use crate::proto::test_network::{Net, Process, addr, config, id};
 use crate::proto::{DropReason, Input, Node};
 use crate::wire::Values;

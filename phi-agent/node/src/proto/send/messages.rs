@@ -2,7 +2,7 @@
 
 use phi_core::Timestamp;
 
-use super::budget::Budget;
+use super::repair::budget::Budget;
 use super::transport::Transport;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::absent::Absent;

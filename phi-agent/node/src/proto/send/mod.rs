@@ -1,31 +1,28 @@
-//! Sending: messages, gossip, and repair within one budget. This layer only reads the table.
+//! Decides what this node sends, to which address, and how fast. This layer only reads the table.
+//!
+//! The layers above say what they need, such as "tell all members that `db1` is down". With 1,000
+//! members, sending all of that at once would overflow the sockets of the receivers.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | [`greeting`] | says hello to seeds and to reported members, until a handshake follows |
+//! | [`news`] | spreads rumors, such as a verdict |
+//! | [`repair`] | compares tables and fetches what gossip has missed, within one budget |
+//! | [`relaying`] | finds members that can reach another one, when this node cannot |
+//! | [`messages`] | builds one message for one member, and sends it at once |
+//! | [`limit`] | keeps a node from repeating a message to one member too often |
+//! | [`transport`] | holds the state of all these |
 
-pub(crate) mod addresses;
-mod answers;
-pub(crate) mod broadcast;
-mod budget;
-mod contacts;
-mod detours;
-mod gossip;
-pub(crate) mod hello;
-pub(crate) mod helpers;
-pub(crate) mod join;
-mod keys;
+pub(crate) mod greeting;
 mod limit;
 pub(crate) mod messages;
-pub(crate) mod pages;
-mod pulls;
-pub(crate) mod records;
-mod refusals;
+pub(crate) mod news;
+pub(crate) mod relaying;
 pub(crate) mod repair;
-mod routes;
-pub(crate) mod storm;
-pub(crate) mod sync;
-mod transfers;
 mod transport;
 
-pub(crate) use contacts::{BACKOFF_MAX, Purpose};
-pub use keys::UnknownKey;
+pub(crate) use greeting::contacts::{BACKOFF_MAX, Purpose};
+pub use greeting::keys::UnknownKey;
 pub(crate) use limit::Limit;
 pub(crate) use transport::Transport;
 
@@ -33,6 +30,8 @@ pub(crate) use transport::Transport;
 mod tests {
     use std::assert_matches;
 
+    use super::greeting::hello;
+    use super::repair::sync;
     use super::*;
     use crate::proto::fixture::*;
     use crate::wire::{Digest, Kind, Message, Pull};

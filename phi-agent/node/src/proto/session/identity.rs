@@ -14,8 +14,11 @@ use super::sessions::Sessions;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
 use crate::proto::io::{Change, Output};
-use crate::proto::membership::{Membership, evidence};
-use crate::proto::send::{Transport, hello, messages, sync};
+use crate::proto::membership::Membership;
+use crate::proto::membership::claims::first_hand;
+use crate::proto::send::greeting::hello;
+use crate::proto::send::repair::sync;
+use crate::proto::send::{Transport, messages};
 use crate::proto::state::Liveness;
 use crate::proto::stats::DropReason;
 use crate::proto::table::{Holder, Member, Table};
@@ -43,7 +46,9 @@ pub(crate) fn contest(
     }
     // Only one process can use an address, so the known one has ended.
     let has_ended = !member.is_present() || member.path.source == from.addr;
-    if has_ended || member.session == from.header.session || evidence::misses(id, members, &net.cx)
+    if has_ended
+        || member.session == from.header.session
+        || first_hand::misses(id, members, &net.cx)
     {
         return Ok(());
     }

@@ -21,7 +21,8 @@ mod tests {
 
     use super::*;
     use crate::proto::fixture::*;
-    use crate::proto::send::{hello, repair};
+    use crate::proto::send::greeting::hello;
+    use crate::proto::send::repair;
     use crate::wire::{Challenge, Cookie, Datagram, Message, SessionToken};
 
     #[test]

@@ -154,5 +154,5 @@ pub(crate) fn send_note(
     table: &Table,
     net: &mut Transport,
 ) {
-    send::records::send(to, &Packet { path: Some(note), ..records.summary() }, table, net);
+    send::repair::records::send(to, &Packet { path: Some(note), ..records.summary() }, table, net);
 }

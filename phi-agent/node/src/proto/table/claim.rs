@@ -46,7 +46,7 @@ pub(crate) enum Urgency {
     /// The verdict is new, but this node does not know on which side its source is.
     Recent,
     /// The verdict is new, and comes from this side of every partition.
-    VoteResult,
+    Verdict,
 }
 
 /// The member that sent a message.

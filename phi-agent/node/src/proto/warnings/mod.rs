@@ -331,7 +331,7 @@ impl Warnings {
 
 fn send_notes(to: NodeId, notes: &[Note], records: &Records, table: &Table, net: &mut Transport) {
     let packet = Packet { notes: notes.to_vec(), ..records.summary() };
-    send::records::send(to, &packet, table, net);
+    send::repair::records::send(to, &packet, table, net);
 }
 
 #[cfg(test)]

@@ -160,7 +160,7 @@ impl Whereabouts {
     }
 
     /// Returns where the members must look for the service.
-    pub(super) fn place(&self, freedom: Freedom) -> ListenAddress {
+    pub(super) fn listen_address(&self, freedom: Freedom) -> ListenAddress {
         let home = if let Freedom::Only(ip) = freedom { Some(ip) } else { self.home };
         match (home, self.agent) {
             (None, _) => ListenAddress::Member,

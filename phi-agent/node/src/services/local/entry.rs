@@ -7,8 +7,8 @@ use phi_core::{Phi, Timestamp};
 use super::check::Declared;
 use super::interruptions::Interruptions;
 use super::job::DeclaredJob;
-use super::last_record::may_be_up;
 use super::maintenance::{Maintenance, Remembered};
+use super::reminder::may_be_up;
 use super::report::ServiceError;
 use super::saved::{Calendar, Saved};
 use super::sources::{Reports, Watch};
@@ -191,7 +191,7 @@ impl Entry {
             planned,
             awaits: self.awaits(reason),
             port: self.watch.port(),
-            place: self.watch.place(),
+            listen_address: self.watch.listen_address(),
             is_declared: self.is_declared(),
             refuses_check: !in_maintenance && self.watch.refuses_check(),
             is_fallback: !in_maintenance && self.watch.is_fallback(),

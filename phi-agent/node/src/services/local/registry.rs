@@ -10,7 +10,8 @@ use super::check::{CheckId, Checked, Declared, OwnCheck};
 use super::entry::Entry;
 use super::interruptions::Interruptions;
 use super::job::{DeclaredJob, TakenAs};
-use super::last_record::{self, LastRecord};
+use super::reminder;
+use super::reminder::LastRecord;
 use super::report::{Beat, EVERY_USUAL, Reporter, ServiceError, Source};
 use super::saved::{BootId, Calendar, Saved};
 use super::sources::Watch;
@@ -102,7 +103,7 @@ impl Registry {
     /// Corrects what the disk has said with what a neighbour remembers.
     pub(in crate::services) fn inherit(&mut self, last: &LastRecord, calendar: Calendar) {
         if !last.services.is_empty() && !std::mem::replace(&mut self.is_settled, true) {
-            let saved = last.services.iter().map(|it| last_record::as_saved(it, NOBODY));
+            let saved = last.services.iter().map(|it| reminder::as_saved(it, NOBODY));
             self.add(saved.collect(), calendar);
         }
         for service in &last.services {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use super::setup::Setup;
 use crate::ident::NodeId;
-use crate::proto::send::{Transport, hello};
+use crate::proto::send::Transport;
+use crate::proto::send::greeting::hello;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::wire::Presence;

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use crate::proto::hosts::results::CheckResults;
 use crate::proto::test_network::{Net, addr, config, id};
+use crate::proto::witnesses::results::CheckResults;
 use crate::proto::{Change, Event, Input, Liveness, Standing};
 use crate::seal::Ring;
 use crate::wire::service::{Service, ServiceReason};

@@ -126,7 +126,7 @@ impl Host {
     }
 
     fn published(&self) -> IpAddr {
-        match self.known.place(self.freedom) {
+        match self.known.listen_address(self.freedom) {
             ListenAddress::Member => MEMBER,
             ListenAddress::Loopback => self.known.home.unwrap(),
             ListenAddress::Elsewhere(ip) => ip.unwrap(),

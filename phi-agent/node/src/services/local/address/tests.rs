@@ -59,8 +59,8 @@ impl Host {
         self
     }
 
-    fn place(&self) -> ListenAddress {
-        self.known.place(self.freedom)
+    fn listen_address(&self) -> ListenAddress {
+        self.known.listen_address(self.freedom)
     }
 }
 
@@ -68,7 +68,7 @@ impl Host {
 fn a_server_on_all_addresses_is_at_the_members_and_needs_one_connect() {
     let mut host = Host::new(Freedom::FollowsMoves);
     assert_eq!([host.check(&ALL), host.check(&ALL)], [Some(MEMBER); 2]);
-    assert_eq!((host.place(), host.connects), (ListenAddress::Member, 1));
+    assert_eq!((host.listen_address(), host.connects), (ListenAddress::Member, 1));
 }
 
 #[test]
@@ -85,20 +85,23 @@ fn a_gateway_is_never_asked() {
 fn a_server_on_a_second_address_is_listed_there_unless_the_host_is_translated() {
     let mut host = Host::new(Freedom::FollowsMoves);
     assert_eq!(host.check(&[SECOND, LOOPBACK]), Some(SECOND));
-    assert_eq!(host.place(), ListenAddress::Elsewhere(Some(SECOND)));
+    assert_eq!(host.listen_address(), ListenAddress::Elsewhere(Some(SECOND)));
     // A later server at the member's address is another one.
     assert_eq!([host.check(&[SECOND, MEMBER]), host.check(&[MEMBER])], [Some(SECOND), None]);
     host.addresses.agent = Some(AgentAddress { ip: MEMBER, is_translated: true });
     host.check(&[SECOND]);
-    assert_eq!(host.place(), ListenAddress::Elsewhere(None));
+    assert_eq!(host.listen_address(), ListenAddress::Elsewhere(None));
 }
 
 #[test]
 fn loopback_counts_only_until_another_address_has_passed() {
     let mut host = Host::new(Freedom::FollowsMoves);
-    assert_eq!((host.check(&[LOOPBACK]), host.place()), (Some(LOOPBACK), ListenAddress::Loopback));
     assert_eq!(
-        (host.check(&[LOOPBACK, MEMBER]), host.place()),
+        (host.check(&[LOOPBACK]), host.listen_address()),
+        (Some(LOOPBACK), ListenAddress::Loopback)
+    );
+    assert_eq!(
+        (host.check(&[LOOPBACK, MEMBER]), host.listen_address()),
         (Some(MEMBER), ListenAddress::Member)
     );
     assert_eq!([host.check(&[LOOPBACK]), host.restart().check(&[LOOPBACK])], [None; 2]);
@@ -133,20 +136,29 @@ fn a_server_on_all_addresses_follows_the_agents_address() {
         host.addresses.agent = None;
         assert_eq!(host.check(&ALL), Some(THIRD));
         host.addresses.agent = agent(MEMBER);
-        assert_eq!((host.check(&ALL), host.place()), (Some(MEMBER), ListenAddress::Member));
+        assert_eq!(
+            (host.check(&ALL), host.listen_address()),
+            (Some(MEMBER), ListenAddress::Member)
+        );
         host.restart().addresses.agent = None;
-        assert_eq!((host.check(&ALL), host.place()), (Some(MEMBER), ListenAddress::Member));
+        assert_eq!(
+            (host.check(&ALL), host.listen_address()),
+            (Some(MEMBER), ListenAddress::Member)
+        );
         host.addresses.all.retain(|ip| *ip != MEMBER);
         host.check(&ALL);
         host.addresses.agent = agent(SECOND);
-        assert_eq!((host.check(&ALL), host.place()), (Some(SECOND), ListenAddress::Member));
+        assert_eq!(
+            (host.check(&ALL), host.listen_address()),
+            (Some(SECOND), ListenAddress::Member)
+        );
     }
 }
 
 #[test]
 fn a_named_address_is_the_only_one() {
     let mut host = Host::new(Freedom::Only(SECOND));
-    assert_eq!(host.place(), ListenAddress::Elsewhere(Some(SECOND)));
+    assert_eq!(host.listen_address(), ListenAddress::Elsewhere(Some(SECOND)));
     assert_eq!([host.check(&ALL), host.check(&[MEMBER, LOOPBACK])], [Some(SECOND), None]);
 }
 

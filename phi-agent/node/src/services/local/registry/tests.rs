@@ -588,8 +588,8 @@ fn a_proxy_on_loopback_counts_no_more_until_the_declaration_changes() {
     let redis = [declared(1, None)];
     let mut host = Host { has_proxy: true, ..Host::default() };
     host.declare(&redis).wait(1).is(Alive, false);
-    assert_eq!(host.services()[0].place, ListenAddress::Loopback);
-    assert_eq!(host.port(true).wait(1).services()[0].place, ListenAddress::Member);
+    assert_eq!(host.services()[0].listen_address, ListenAddress::Loopback);
+    assert_eq!(host.port(true).wait(1).services()[0].listen_address, ListenAddress::Member);
     host.port(false).wait(3).is(CheckFailed, true);
     host.reboot(0).declare(&redis).wait(3).is(CheckFailed, true);
     host.declare(&[declared(2, None)]).wait(1).is(Alive, false);
@@ -599,19 +599,22 @@ fn a_proxy_on_loopback_counts_no_more_until_the_declaration_changes() {
 fn the_port_of_a_reported_service_has_one_address_too() {
     let alive = Beat { port: Some(PORT), ..reported(1, Alive) };
     let mut host = Host { has_proxy: true, ..Host::default() };
-    assert_eq!(host.repeat(&alive, 2).services()[0].place, ListenAddress::Loopback);
-    assert_eq!(host.port(true).repeat(&alive, 11).services()[0].place, ListenAddress::Member);
+    assert_eq!(host.repeat(&alive, 2).services()[0].listen_address, ListenAddress::Loopback);
+    assert_eq!(
+        host.port(true).repeat(&alive, 11).services()[0].listen_address,
+        ListenAddress::Member
+    );
     host.port(false).wait(9).is(Silent, true);
 }
 
 #[test]
 fn a_rare_check_is_repeated_when_the_agent_learns_its_address() {
     let mut host = Host { is_alone: true, is_port_open: true, ..Host::default() };
-    let place = host.declare(&[declared(DAY, None)]).wait(9).services()[0].place;
+    let place = host.declare(&[declared(DAY, None)]).wait(9).services()[0].listen_address;
     assert_eq!(place, ListenAddress::Elsewhere(Some(MEMBER)));
     host.is_alone = false;
     host.registry.on_member(host.now);
-    assert_eq!(host.wait(0).services()[0].place, ListenAddress::Member);
+    assert_eq!(host.wait(0).services()[0].listen_address, ListenAddress::Member);
 }
 
 #[test]

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::last_report::LastReport;
+use super::last_status::LastReport;
 use crate::services::CheckResult;
 use crate::services::failure::Evidence;
 use crate::services::local::address::{Freedom, Whereabouts};
@@ -143,9 +143,9 @@ impl ByCheck {
         }
     }
 
-    pub(super) fn place(&self) -> ListenAddress {
+    pub(super) fn listen_address(&self) -> ListenAddress {
         let known = self.earlier_pass.as_ref().map_or(&self.whereabouts, |pass| &pass.at);
-        known.place(self.checker().map_or(Freedom::Stays, |it| it.declared.freedom()))
+        known.listen_address(self.checker().map_or(Freedom::Stays, |it| it.declared.freedom()))
     }
 
     pub(super) fn grace(&self) -> Option<Duration> {

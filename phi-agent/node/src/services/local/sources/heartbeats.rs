@@ -2,7 +2,7 @@
 
 use phi_core::Timestamp;
 
-use super::reports::{Reports, Terms};
+use super::rhythm::{Reports, Terms};
 use crate::services::failure::Evidence;
 use crate::services::local::check::{CheckId, OwnCheck};
 use crate::services::local::report::{Beat, ServiceError};

@@ -4,22 +4,22 @@
 //! ```text
 //! declared     the agent checks the service itself
 //! runs         the settings declare a job, and only the results of its runs count
-//! reporter     a `phi beat` reports for the service, and can fail while the service works
+//! beat_command a `phi beat` reports for the service, and can fail while the service works
 //! heartbeats   the service reports for itself, so silence is evidence about it
-//! reports      what the last two share: the last report, its rhythm, and the port
+//! rhythm       what the last two share: the last report, its rhythm, and the port
 //! comeback     when those two must be up again after their end
 //! restored     how long those two wait after a restart of the agent
 //! ```
 
+mod beat_command;
 mod comeback;
 mod declared;
 mod heartbeats;
-mod last_report;
+mod last_status;
 mod listening;
 mod port;
-mod reporter;
-mod reports;
 mod restored;
+mod rhythm;
 mod runs;
 
 use std::num::NonZeroU16;
@@ -34,12 +34,12 @@ use super::report::{Beat, Reporter, ServiceError, Source};
 use super::saved::{Calendar, Saved};
 use crate::services::failure::Evidence;
 use crate::wire::service::{ListenAddress, ServiceReason};
+use beat_command::ByReporter;
 use declared::ByCheck;
 use heartbeats::ByHeartbeats;
-use last_report::LastReport;
+use last_status::LastReport;
 use port::Port;
-use reporter::ByReporter;
-pub(super) use reports::Reports;
+pub(super) use rhythm::Reports;
 use runs::ByRuns;
 
 /// How the agent learns the state of a service.
@@ -125,7 +125,7 @@ impl Watch {
         }
         let serves = self.reason() == ServiceReason::Alive && !self.is_port_closed();
         let is_same_socket = self.port() == Some(declared.port)
-            && self.place() == ListenAddress::Member
+            && self.listen_address() == ListenAddress::Member
             && declared.address.is_none();
         is_same_socket && (serves || self.is_fallback())
     }
@@ -241,11 +241,13 @@ impl Watch {
         }
     }
 
-    pub(super) fn place(&self) -> ListenAddress {
+    pub(super) fn listen_address(&self) -> ListenAddress {
         if let Self::Declared(it) = self {
-            return it.place();
+            return it.listen_address();
         }
-        self.reports().and_then(|it| it.port.as_ref()).map_or(ListenAddress::Member, Port::place)
+        self.reports()
+            .and_then(|it| it.port.as_ref())
+            .map_or(ListenAddress::Member, Port::listen_address)
     }
 
     /// Returns whether the server has refused the last declared check.

@@ -133,8 +133,8 @@ impl Port {
         }
     }
 
-    pub(super) fn place(&self) -> ListenAddress {
-        self.whereabouts.place(Freedom::FollowsMoves)
+    pub(super) fn listen_address(&self) -> ListenAddress {
+        self.whereabouts.listen_address(Freedom::FollowsMoves)
     }
 
     /// Forgets the last crash, because the program has crashed again or is back.
@@ -175,7 +175,9 @@ impl Port {
         let pause = match (is_needed, self.unanswered) {
             (true, 1..=MISSES) => QUICK,
             (true, _) => STEADY,
-            (false, _) if is_found && self.place() == ListenAddress::Member => return false,
+            (false, _) if is_found && self.listen_address() == ListenAddress::Member => {
+                return false;
+            }
             (false, _) if is_found => ELSEWHERE,
             (false, misses) => (QUICK * (1 << misses.min(8))).min(RARE),
         };

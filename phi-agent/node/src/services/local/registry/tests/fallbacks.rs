@@ -121,9 +121,9 @@ fn a_fallback_keeps_its_address_under_a_new_check() {
     host.declare(&[declared(1, None)]).answers(&CheckResult::Passed);
     let mistyped = [declared(2, None)];
     host.declare(&mistyped).answers(&CheckResult::Failed("404".into()));
-    assert_eq!(host.is_fallback(true).services()[0].place, ListenAddress::Loopback);
+    assert_eq!(host.is_fallback(true).services()[0].listen_address, ListenAddress::Loopback);
     host.start_in_boot(1, 1).declare(&mistyped).wait(2);
-    assert_eq!(host.is_fallback(true).services()[0].place, ListenAddress::Loopback);
+    assert_eq!(host.is_fallback(true).services()[0].listen_address, ListenAddress::Loopback);
 }
 
 #[test]

@@ -1,0 +1,193 @@
+//! Members that are removed from the list: after a long time, on request, or because another member
+//! has taken their place.
+//!
+//! Only a member that is away, down or left can be forgotten. It returns only in a new incarnation.
+//!
+//! After a long time, a permanent agent only stops counting. All members must agree on that, so any
+//! order to forget it takes precedence, such as that of a member with a shorter `forget-after`.
+
+use std::time::Duration;
+
+use phi_core::Timestamp;
+
+use super::leave;
+use crate::ident::{Incarnation, NodeId};
+use crate::proto::context::{Context, Timer};
+use crate::proto::io::{Change, ForgetError, Standing};
+use crate::proto::membership::commit::Membership;
+use crate::proto::membership::{claims, majority};
+use crate::proto::send::Transport;
+use crate::proto::send::greeting::hello;
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Sender, Urgency};
+use crate::proto::timing;
+use crate::wire::Rumor;
+
+/// Between two looks at a member that cannot be forgotten, because this node sees no majority.
+const LOOK_AGAIN: Duration = Duration::from_secs(5);
+
+/// The most members that stay listed after they have expired. Each agent keeps their records.
+pub const EXPIRED_MAX: usize = 16;
+
+/// What runs a member.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Runner {
+    /// It stands for a host, whose alarms must stay.
+    Agent,
+    /// It is embedded in a program.
+    Program,
+}
+
+/// Handles the timer of `id`, which is gone, or was forgotten just now.
+pub(crate) fn on_timer(id: NodeId, runner: Runner, members: &mut Membership, net: &mut Transport) {
+    let Some(member) = members.get(id) else {
+        // The order may have been lost on its way to some members.
+        let incarnation = members.last_incarnation(id);
+        let order = incarnation.map(|incarnation| Rumor::Forget { id, incarnation });
+        return order.into_iter().for_each(|order| net.spread(order, None));
+    };
+    let is_ordered = members.tombstone(id) >= Some(member.state.incarnation);
+    if member.state.back_by.is_some_and(|back_by| net.cx.now >= back_by) {
+        leave::on_return_due(id, members, net);
+    } else if is_ordered || net.cx.now >= super::due_at(member, members, &net.cx) {
+        on_due(id, runner, members, net);
+    } else {
+        super::schedule(member, members, &mut net.cx); // it has no heir any more
+    }
+}
+
+/// Forgets `id`, whose time is over, or stops counting it, as soon as that is safe.
+pub(crate) fn on_due(id: NodeId, runner: Runner, members: &mut Membership, net: &mut Transport) {
+    let Some(member) = members.get(id) else { return };
+    let may_stay = super::may_stay(member, members, &net.cx);
+    if may_stay && member.has_expired() {
+        return;
+    }
+    let mut knowledge = members.knowledge(net);
+    // The majority may have been lost since the last beat.
+    knowledge.majority_for.take_if(|_| !majority::may_judge(members, &net.cx));
+    if !super::may_expire(member, members, knowledge, &net.cx) {
+        let back_by = member.state.back_by.unwrap_or(Timestamp::MAX);
+        return net.cx.timers.set(Timer::Gone(id), back_by.min(net.cx.now + LOOK_AGAIN));
+    }
+    if may_stay && runner == Runner::Agent {
+        return members.expire(id, member.state.incarnation, None, net);
+    }
+    // The order makes all members drop it together, including those that have just started.
+    order(id, members, net);
+}
+
+/// Forgets the member that has been down for longest, if too many have expired. That needs no
+/// majority, because it changes no count.
+pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
+    if members.expired_count() <= EXPIRED_MAX {
+        return;
+    }
+    let oldest = members.expired().max_by_key(|member| member.lasted(net.cx.now));
+    if let Some(id) = oldest.map(|member| member.id) {
+        order(id, members, net);
+    }
+}
+
+/// Returns whether the operator may forget `id` now.
+pub(crate) fn check(
+    id: NodeId,
+    without_majority: bool,
+    members: &Membership,
+    cx: &Context,
+) -> Result<(), ForgetError> {
+    if members.is_present(id) && !is_cut_off(cx) {
+        Err(ForgetError::Present)
+    } else if members.get(id).is_none() {
+        Err(ForgetError::Unknown)
+    } else if !without_majority && !majority::may_judge(members, cx) {
+        Err(ForgetError::NoMajority)
+    } else {
+        Ok(())
+    }
+}
+
+/// Forgets `id` here and on all other members.
+pub(crate) fn order(id: NodeId, members: &mut Membership, net: &mut Transport) {
+    let Some(incarnation) = members.get(id).map(|member| member.state.incarnation) else { return };
+    if remove(id, incarnation, None, members, net) {
+        net.cx.timers.set(Timer::Gone(id), net.cx.after(timing::ORDER_AGAIN));
+    } else if is_cut_off(&net.cx) {
+        // All others may be gone. This node cannot know that, but its operator can.
+        members.release(id, Change::Forgotten, &mut net.cx);
+    }
+    // A node that is alone on purpose is not cut off. It need not hear the members that have left.
+    if members.len() == 0 || members.counted() == 0 && members.expected.unseen() == 0 {
+        net.stand(Standing::Connected);
+    }
+}
+
+/// Removes `id`, if it is gone, and tells the others. The order came from `source`.
+fn remove(
+    id: NodeId,
+    incarnation: Incarnation,
+    source: Option<NodeId>,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> bool {
+    let addr = members.get(id).map(|member| member.path.source);
+    let is_over_limit = members.expired_count() > EXPIRED_MAX;
+    if let Some(member) = members.get(id).filter(|member| member.has_expired() && is_over_limit) {
+        log!(warn, name = %member.name, most = EXPIRED_MAX,
+            "Too many hosts have expired: forgetting this one, which ends its alarms");
+    }
+    let is_gone = members.dismiss(id, Change::Forgotten, &mut net.cx);
+    if is_gone {
+        net.spread(Rumor::Forget { id, incarnation }, source);
+    }
+    // Now it may only be a seed that does not answer.
+    if let Some(addr) = addr.filter(|_| is_gone) {
+        hello::report(addr, members, net);
+    }
+    is_gone
+}
+
+/// Returns whether the members may only seem to be there, because this node hears none.
+fn is_cut_off(cx: &Context) -> bool {
+    cx.health.standing().0 == Standing::CutOff
+}
+
+/// Handles the order of another member to forget `id`.
+pub(crate) fn on_order(
+    from: Sender,
+    (id, incarnation): (NodeId, Incarnation),
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    let Some(known) = members.get(id).map(|member| member.state.incarnation) else {
+        return inherit(id, incarnation, members, &net.cx);
+    };
+    if known > incarnation {
+        return Err(DropReason::Stale); // it has returned since
+    }
+    if remove(id, incarnation, Some(from.id), members, net) {
+        return Ok(());
+    }
+    // It seems to be there. But if this node was cut off, it has missed that the member is gone.
+    members.add_tombstone(id, incarnation);
+    claims::on_verdict(from, (id, known), Urgency::Old, members, net)
+}
+
+/// Takes over the tombstone of a member that is not in the table.
+fn inherit(
+    id: NodeId,
+    incarnation: Incarnation,
+    members: &mut Membership,
+    cx: &Context,
+) -> Result<(), DropReason> {
+    members.expected.on_forgotten(id, incarnation);
+    let before = members.tombstone(id);
+    if id == cx.me.id() || members.expected.misses(id) || before > Some(incarnation) {
+        return Err(DropReason::Stale); // it has returned since
+    }
+    members.add_tombstone(id, incarnation);
+    if before < Some(incarnation) {
+        members.request_saving();
+    }
+    Ok(())
+}

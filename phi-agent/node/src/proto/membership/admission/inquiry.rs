@@ -1,0 +1,69 @@
+//! Members that this node does not know, and that the table of another member lists as down.
+//!
+//! That verdict may be out of date: a partition may have just healed, or the member may have
+//! started again. A probe needs a handshake, so this node says hello there. It adopts the verdict
+//! if no handshake follows. Until then, the member counts against the majority.
+
+use std::collections::BTreeMap;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::wire::{Presence, Span};
+
+/// The most members at a time. Each takes one of the addresses that this node may contact, and the
+/// living members need those more.
+const INQUIRIES_MAX: usize = 64;
+
+/// The verdicts that wait for the answer to a hello.
+#[derive(Debug, Default)]
+pub(crate) struct Inquiries {
+    by_subject: BTreeMap<NodeId, Inquiry>,
+}
+
+#[derive(Debug)]
+pub(crate) struct Inquiry {
+    pub(crate) presence: Presence,
+    pub(crate) origin: Origin,
+    began: Timestamp,
+}
+
+/// Where the report of a member comes from.
+#[derive(Debug, Clone, Copy)]
+pub(crate) struct Origin {
+    pub(crate) source: NodeId,
+    /// Nothing shows that this node can use the reported address.
+    pub(super) may_have_private_addr: bool,
+}
+
+impl Inquiries {
+    pub(super) fn has_room(&self) -> bool {
+        self.by_subject.len() < INQUIRIES_MAX
+    }
+
+    pub(super) fn get_mut(&mut self, id: NodeId) -> Option<&mut Inquiry> {
+        self.by_subject.get_mut(&id)
+    }
+
+    pub(crate) fn subjects(&self) -> impl Iterator<Item = NodeId> {
+        self.by_subject.keys().copied()
+    }
+
+    pub(super) fn begin(&mut self, presence: &Presence, origin: Origin, now: Timestamp) {
+        debug_assert!(self.has_room());
+        let inquiry = Inquiry { presence: presence.clone(), origin, began: now };
+        self.by_subject.insert(presence.id, inquiry);
+    }
+
+    /// Ends the inquiry about `id`, and returns its verdict with the age that it has `now`.
+    pub(crate) fn end(&mut self, id: NodeId, now: Timestamp) -> Option<Inquiry> {
+        let mut inquiry = self.by_subject.remove(&id)?;
+        let lasted = &mut inquiry.presence.lasted;
+        // Zero means that the source does not know the age.
+        if *lasted != Span::default() {
+            let waited = now.saturating_since(inquiry.began);
+            *lasted = Span::of(lasted.get().saturating_add(waited.into()));
+        }
+        Some(inquiry)
+    }
+}

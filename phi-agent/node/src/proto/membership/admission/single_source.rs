@@ -1,0 +1,180 @@
+//! Members that only one other member reaches, such as containers on its internal network.
+//!
+//! If only their host counted them, it could hold a majority of its own. So the others believe
+//! that one source in the end, and count them too.
+//!
+//! One such member alone is safe, because majorities of two counts that differ by one overlap.
+//! Counting it would only cost a failover when its host dies. So this takes two of them.
+//!
+//! Two hosts with one such member each see only the other's, and cannot tell that their own is the
+//! second. They learn it from a third host, which passes both on with a
+//! [mark](Presence::as_single_source). A marked report is never a second source, so a liar adds no
+//! more than [`BELIEVED_MAX`] members to any table, whatever it tells the others.
+//!
+//! Such a member only counts. Its address means something on the network of its source alone, so
+//! it is [never routed to](Member::is_unroutable), and another member may have it here.
+
+use std::net::SocketAddr;
+
+use phi_core::Timestamp;
+
+use super::sources::Support;
+use crate::ident::NodeId;
+use crate::proto::io::Change;
+use crate::proto::membership::commit::Membership;
+use crate::proto::send::Transport;
+use crate::proto::send::greeting::{hello, storm};
+use crate::proto::send::repair::sync;
+use crate::proto::state::Liveness;
+use crate::proto::stats::DropReason;
+use crate::proto::table::{Evidence, Member, Table};
+use crate::proto::timing;
+use crate::wire::{Presence, WireState};
+
+/// The most members that rest on one source. By default, one host can run as many.
+const BELIEVED_MAX: usize = 8;
+
+/// A neighbour that has sent no heartbeat for so many intervals is not just late.
+const HEARTBEATS_MISSED: u32 = 5;
+
+/// The beats between two pulls from such a neighbour. A report stays current for ten.
+const PULL_BEATS: u64 = 3;
+
+/// Returns whether to list the unknown member that `source` has `reported`, without a second
+/// source.
+pub(crate) fn is_believed(
+    reported: &Presence,
+    source: NodeId,
+    members: &Membership,
+    net: &Transport,
+) -> bool {
+    let is_another = |(other, source): (&Presence, NodeId)| {
+        other.id != reported.id && is_insisted_on(other.id, source, members, net)
+    };
+    let has_company = || {
+        members.sources.reported_alive(&net.cx).any(is_another)
+            || members.present().any(Member::is_single_source)
+    };
+    // With the mark, another member has already waited, and has found two.
+    let is_due = reported.is_single_source && members.get(reported.id).is_none()
+        || is_insisted_on(reported.id, source, members, net) && has_company();
+    is_due && has_room(reported, members)
+}
+
+/// Adds the process that `source` has `reported` to the table, with the mark.
+pub(crate) fn admit(
+    reported: &Presence,
+    source: NodeId,
+    members: &mut Membership,
+    net: &mut Transport,
+) -> Result<(), DropReason> {
+    members.admit(&reported.as_single_source(), reported.addr, Some(source), net)?;
+    let uncounted = marked(members).filter(|member| is_uncounted(member));
+    if let Some(oldest) = uncounted.min_by_key(|member| member.since).map(|member| member.id)
+        && marked(members).count() > BELIEVED_MAX
+    {
+        members.dismiss(oldest, Change::Forgotten, &mut net.cx);
+    }
+    Ok(())
+}
+
+/// Doubts the address of `id`, which `source` says is back, if this node has never had a reason to
+/// trust it. A new node takes any word about absent members, and a return brings no address.
+pub(crate) fn on_return(id: NodeId, source: NodeId, members: &mut Membership, net: &mut Transport) {
+    let Some(member) = members.get(id).filter(|member| !member.is_established()) else { return };
+    let is_doubted = member.is_unroutable() || !member.is_addr_backed();
+    if !is_doubted || shares_network(source, members) {
+        return;
+    }
+    let addr = member.addr;
+    if let Some(mut member) = members.get_mut(id) {
+        member.record_evidence(Evidence::AddressMayBePrivate);
+    }
+    hello::visit(addr, net); // its answer ends the doubt
+}
+
+/// Ends the doubt about an address as soon as a second member has `reported` it without the mark.
+pub(super) fn on_report(
+    reported: &Presence,
+    source: NodeId,
+    members: &mut Membership,
+    now: Timestamp,
+) {
+    let is_doubted = |known: &Member| known.may_have_private_addr() && known.addr == reported.addr;
+    let is_usable = !reported.is_single_source && !reported.addr.ip().is_loopback();
+    if is_usable
+        && members.get(reported.id).is_some_and(is_doubted)
+        && let Support::Second { .. } = members.sources.confirm(reported, source, now)
+        && let Some(mut member) = members.get_mut(reported.id)
+    {
+        member.record_evidence(Evidence::AddressIsShared);
+        // Any node that starts repeats one source about an absent member, so that proves less.
+        if reported.wire_state == WireState::Alive {
+            member.record_evidence(Evidence::SecondSource);
+        }
+        members.request_saving();
+    }
+}
+
+/// Returns whether `source` is on loopback, so that both reach the same addresses.
+pub(super) fn shares_network(source: NodeId, table: &Table) -> bool {
+    table.get(source).is_some_and(|source| source.path.source.ip().is_loopback())
+}
+
+/// Reads the table of each neighbour that answers, but has long sent no heartbeat. It has other
+/// neighbours, which this node does not know. If all of them are behind it, no other host gets its
+/// news, or sees that its table differs.
+pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
+    if !net.cx.me.beat().is_multiple_of(PULL_BEATS) {
+        return;
+    }
+    let is_one_sided = |neighbour: &&Member| {
+        let Some(watch) = neighbour.active_watch() else { return false };
+        let last = watch.last_heartbeat().unwrap_or(Timestamp::ORIGIN).max(watch.signs.since());
+        let has_stopped = net.cx.since(last) > neighbour.interval.get() * HEARTBEATS_MISSED;
+        has_stopped && neighbour.is_established() && !watch.is_unanswered()
+    };
+    let found = members.neighbours().filter(is_one_sided).map(|neighbour| neighbour.id).collect();
+    let before = std::mem::replace(&mut members.one_sided, found);
+    // After any lapse, an answer can come a moment before the next heartbeat.
+    for id in members.one_sided.intersection(&before) {
+        sync::pull(*id, net);
+    }
+}
+
+/// Returns whether a process that is said to be at `addr` does not answer there. Another one may:
+/// its successor after a deploy, or a member with the same address behind this host.
+pub(super) fn is_out_of_reach(addr: SocketAddr, table: &Table, net: &Transport) -> bool {
+    storm::stays_silent(addr, table, net) || table.is_established_at(addr)
+}
+
+/// Returns whether `id` rests on one source here, or did so before this node's start.
+pub(super) fn is_known_as_such(id: NodeId, members: &Membership) -> bool {
+    match members.get(id) {
+        Some(member) => member.is_single_source(),
+        None => members.expected.get(id).is_some_and(|saved| saved.is_single_source),
+    }
+}
+
+/// Returns whether `source` alone has long reported a member that is unknown here, and silent.
+fn is_insisted_on(id: NodeId, source: NodeId, members: &Membership, net: &Transport) -> bool {
+    let then = net.cx.now - timing::SINGLE_SOURCE.of(net.cx.me.interval());
+    let is_silent = |addr| is_out_of_reach(addr, members, net);
+    // A known member counts already, and one source must not give it another address.
+    members.get(id).is_none() && members.sources.place(id, source, then).is_some_and(is_silent)
+}
+
+/// Members that are gone keep their room, or a liar could fill the table with those. One that has
+/// left or expired counts on no side, so it gives way to one that does.
+fn has_room(reported: &Presence, table: &Table) -> bool {
+    let counts = !matches!(reported.wire_state, WireState::Left { .. }) && !reported.has_expired;
+    marked(table).count() < BELIEVED_MAX || counts && marked(table).any(is_uncounted)
+}
+
+fn marked(table: &Table) -> impl Iterator<Item = &Member> {
+    table.iter().filter(|member| member.is_single_source())
+}
+
+fn is_uncounted(member: &Member) -> bool {
+    member.state.liveness == Liveness::Left || member.has_expired()
+}

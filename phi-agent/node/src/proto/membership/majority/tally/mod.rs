@@ -1,0 +1,59 @@
+//! What this node has collected towards its majority: the [`proof`], and the [`poll`] for it.
+
+mod arrivals;
+mod line;
+pub(super) mod poll;
+pub(crate) mod proof;
+mod spares;
+
+use phi_core::Timestamp;
+
+use crate::ident::NodeId;
+use crate::proto::state::Liveness;
+use crate::wire::Interval;
+use arrivals::Arrivals;
+use poll::Poll;
+use proof::Proofs;
+use spares::Spares;
+
+/// The answers that this node has, and its questions.
+#[derive(Debug, Default)]
+pub(crate) struct Tally {
+    pub(super) proofs: Proofs,
+    pub(super) arrivals: Arrivals,
+    pub(super) poll: Poll,
+    pub(super) spares: Spares,
+    /// How often the neighbours answer, as of the last beat. It is at least this node's interval.
+    pub(super) echo_interval: Option<Interval>,
+    /// Whether the table listed a majority at the last count.
+    pub(super) was_listed: bool,
+}
+
+impl Tally {
+    /// Records the new state of `id`. A member that is no longer up must answer again.
+    pub(crate) fn on_state(&mut self, id: NodeId, liveness: Liveness) {
+        self.spares.on_change(id);
+        if liveness != Liveness::Up {
+            self.proofs.drop_answer(id);
+            self.poll.forget(id);
+        }
+    }
+
+    /// Drops all about a member that has left the table.
+    pub(crate) fn forget(&mut self, id: NodeId) {
+        self.proofs.forget(id);
+        self.spares.on_change(id);
+        self.poll.forget(id);
+    }
+
+    /// Returns the date of the newest proof.
+    pub(crate) fn proved_since(&self) -> Option<Timestamp> {
+        self.proofs.newest().map(|proof| proof.since)
+    }
+
+    /// Starts again without any answer.
+    pub(super) fn void(&mut self, now: Timestamp) {
+        self.proofs.void_before(now);
+        self.poll.restart();
+    }
+}

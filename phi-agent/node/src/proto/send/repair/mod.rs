@@ -1,0 +1,43 @@
+//! Repairs what gossip has missed. If `web1` was cut off while `db7` joined, no rumor will tell it.
+//! But the hash of its table differs from its neighbours', so it pulls the parts that differ.
+//!
+//! - [`sync`] notices the difference, and [`pulls`] schedules the requests.
+//! - [`pages`] answers them, and [`transfers`] continues answers that are too long for one burst.
+//! - [`records`] sends what members say about themselves, such as their services.
+//! - [`budget`] limits all of that together, and the hellos too.
+//!
+//! This file starts the pulls and hellos that are waiting, as far as the budget allows.
+
+pub(super) mod budget;
+pub(crate) mod pages;
+pub(super) mod pulls;
+pub(crate) mod records;
+pub(crate) mod sync;
+pub(super) mod transfers;
+
+use phi_core::Timestamp;
+
+use super::greeting::hello;
+use super::transport::Transport;
+use crate::proto::context::Timer;
+use crate::proto::table::Table;
+
+/// Sends the requests that are due, and sets when the next one is.
+pub(crate) fn proceed(table: &Table, net: &mut Transport) {
+    let now = net.cx.now;
+    while net.cx.me.is_running() {
+        let pull_at = net.pulls.due_at(net.cx.me.interval());
+        let hello_at = net.contacts.has_waiting().then(|| net.addresses.free_at(now));
+        let Some(due) = pull_at.into_iter().chain(hello_at).min() else { break };
+        let due = Timestamp::max(due, net.budget.free_at(now));
+        if due > now {
+            return net.cx.timers.set(Timer::Repair, due);
+        }
+        if pull_at.is_some_and(|at| at <= now) {
+            sync::pull_next(table, net);
+        } else {
+            hello::visit_next(table, net);
+        }
+    }
+    net.cx.timers.cancel(Timer::Repair);
+}

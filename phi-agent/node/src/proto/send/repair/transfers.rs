@@ -1,0 +1,98 @@
+//! The answers to pulls that did not fit into one burst, and go on in the next beats.
+
+use std::collections::VecDeque;
+
+use crate::ident::{NodeId, SessionId};
+use crate::proto::table::digest::Parts;
+use crate::wire::Digest;
+
+/// The most transfers at a time. They share one budget, so more of them would only all be slow.
+const TRANSFERS_MAX: usize = 16;
+
+#[derive(Debug, Default)]
+pub(crate) struct Transfers(VecDeque<Transfer>);
+
+/// What is left of one section of an answer.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Transfer {
+    pub(crate) to: NodeId,
+    /// The process that has asked. The next one needs the section from its start.
+    pub(crate) session: SessionId,
+    pub(crate) wanted: Wanted,
+    pub(super) section: Section,
+    /// The last member that was sent. They go in the order of their ids.
+    pub(super) cursor: Option<NodeId>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Section {
+    /// The members that count: first those that are away or down, then those that are present.
+    Counted,
+    /// The members that have left.
+    Left,
+}
+
+/// The parts of the table that a pull asks for, for each kind of member.
+#[derive(Clone, Copy, Debug)]
+pub(super) struct Wanted {
+    pub(crate) gone: Parts,
+    pub(crate) present: Parts,
+    /// The parts that the asker has as zero. In a small cluster, most parts are empty, and a pull
+    /// must not draw a long history each time.
+    pub(super) zero: Parts,
+}
+
+impl Wanted {
+    pub(crate) fn new(theirs: &Digest, own: &Digest) -> Self {
+        let parts = |holds: fn(u32, u32) -> bool| -> Parts {
+            let pairs = theirs.0.into_iter().zip(own.0).enumerate();
+            pairs.map(|(part, (theirs, own))| Parts::from(holds(theirs, own)) << part).sum()
+        };
+        let differing = parts(|theirs, own| theirs != own);
+        // The complement says that the asker knows the same present members.
+        let complement = parts(|theirs, own| theirs == !own);
+        let zero = parts(|theirs, _| theirs == 0);
+        Self {
+            gone: if zero == Parts::MAX { zero } else { differing },
+            present: differing & !complement | zero,
+            zero,
+        }
+    }
+}
+
+impl Transfer {
+    /// Returns the parts through which the cursor moves.
+    pub(crate) const fn parts(&self) -> Parts {
+        let is_first_burst = matches!(self.section, Section::Counted) && self.cursor.is_none();
+        if is_first_burst { self.wanted.gone | self.wanted.zero } else { self.wanted.gone }
+    }
+}
+
+impl Transfers {
+    /// Lets `transfer` wait for its next turn. Without room, the asker must pull again.
+    pub(super) fn push(&mut self, transfer: Transfer) {
+        if self.0.len() < TRANSFERS_MAX {
+            self.0.push_back(transfer);
+        }
+    }
+
+    /// Returns where an answer begins. If one is under way that covers it, it takes over from that.
+    pub(super) fn merge(&mut self, new: Transfer) -> Transfer {
+        let is_same = |old: &Transfer| old.session == new.session && old.section == new.section;
+        let place = self.0.iter().position(is_same);
+        match place.and_then(|place| self.0.remove(place)) {
+            Some(old) if new.wanted.gone & !old.wanted.gone == 0 => {
+                let wanted = Wanted { gone: old.wanted.gone, ..new.wanted };
+                Transfer { wanted, ..old }
+            }
+            Some(_) | None => new,
+        }
+    }
+
+    /// Removes and returns all, with those first that a node needs in order to join.
+    pub(super) fn take(&mut self) -> Vec<Transfer> {
+        let mut all = Vec::from(std::mem::take(&mut self.0));
+        all.sort_by_key(|transfer| transfer.section == Section::Left);
+        all
+    }
+}
