@@ -1,10 +1,14 @@
-//! Members that are removed from the list: after a long time, on request, or because another member
-//! has taken their place.
+//! Removes members from the table: after a long time, on request, or because another member has
+//! replaced them.
 //!
-//! Only a member that is away, down or left can be forgotten. It returns only in a new incarnation.
+//! If only `web1` dropped the dead `db3`, the next table of `web2` would bring it back, and the two
+//! would count differently meanwhile. So `web1` spreads an *order* to forget `db3`, and each member
+//! keeps a tombstone. Only a member that is away, down or left can be forgotten. It returns only in
+//! a new incarnation.
 //!
-//! After a long time, a permanent agent only stops counting. All members must agree on that, so any
-//! order to forget it takes precedence, such as that of a member with a shorter `forget-after`.
+//! When its time is over, an agent that is not ephemeral only stops counting, and stays listed. All
+//! members must agree on that, so any order to forget it takes precedence, such as that of a member
+//! with a shorter `forget-after`.
 
 use std::time::Duration;
 
@@ -23,18 +27,20 @@ use crate::proto::table::{Sender, Urgency};
 use crate::proto::timing;
 use crate::wire::Rumor;
 
-/// Between two looks at a member that cannot be forgotten, because this node sees no majority.
-const LOOK_AGAIN: Duration = Duration::from_secs(5);
+/// The time until the next attempt to expire a member, if this node lacks the majority for it. No
+/// event reports that the conditions are fulfilled, so the timer must check them again.
+const EXPIRY_RETRY_SPACING: Duration = Duration::from_secs(5);
 
-/// The most members that stay listed after they have expired. Each agent keeps their records.
+/// The most members that stay listed after they have expired. There is a limit because each agent
+/// keeps their records. Beyond it, the member that has been down for longest is forgotten.
 pub const EXPIRED_MAX: usize = 16;
 
 /// What runs a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Runner {
-    /// It stands for a host, whose alarms must stay.
+    /// An agent stands for its host, whose alarms must stay when it expires.
     Agent,
-    /// It is embedded in a program.
+    /// The member is embedded in a program.
     Program,
 }
 
@@ -68,7 +74,7 @@ pub(crate) fn on_due(id: NodeId, runner: Runner, members: &mut Membership, net: 
     knowledge.majority_for.take_if(|_| !majority::may_judge(members, &net.cx));
     if !super::may_expire(member, members, knowledge, &net.cx) {
         let back_by = member.state.back_by.unwrap_or(Timestamp::MAX);
-        return net.cx.timers.set(Timer::Gone(id), back_by.min(net.cx.now + LOOK_AGAIN));
+        return net.cx.timers.set(Timer::Gone(id), back_by.min(net.cx.now + EXPIRY_RETRY_SPACING));
     }
     if may_stay && runner == Runner::Agent {
         return members.expire(id, member.state.incarnation, None, net);
@@ -140,14 +146,14 @@ fn remove(
     if is_gone {
         net.spread(Rumor::Forget { id, incarnation }, source);
     }
-    // Now it may only be a seed that does not answer.
+    // If the member was a seed, its address is now only a seed that does not answer.
     if let Some(addr) = addr.filter(|_| is_gone) {
         hello::report(addr, members, net);
     }
     is_gone
 }
 
-/// Returns whether the members may only seem to be there, because this node hears none.
+/// Returns whether this node hears no member. Its table may then list dead members as up.
 fn is_cut_off(cx: &Context) -> bool {
     cx.health.standing().0 == Standing::CutOff
 }
@@ -168,7 +174,8 @@ pub(crate) fn on_order(
     if remove(id, incarnation, Some(from.id), members, net) {
         return Ok(());
     }
-    // It seems to be there. But if this node was cut off, it has missed that the member is gone.
+    // The member is listed as present. But if this node was cut off, it has missed that the member
+    // is gone, so it checks that like an old verdict.
     members.add_tombstone(id, incarnation);
     claims::on_verdict(from, (id, known), Urgency::Old, members, net)
 }

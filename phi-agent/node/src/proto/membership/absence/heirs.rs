@@ -1,7 +1,12 @@
-//! When another member has taken the place of one that is gone.
+//! Decides when a running member has replaced one that is gone.
 //!
-//! A member that is gone has an *heir* if a new member has taken its address, or if exactly one
-//! running member has its name. A name that several carry shows nothing.
+//! You rebuild `web3`, and its agent gets a new id. The old `web3` never answers again, but still
+//! counts against the majority. After three rebuilds in a cluster of three, no majority would be
+//! left. Silence is no reason to forget the old member, because a partition looks the same.
+//!
+//! So this node needs evidence of a successor, the *heir*. A member that is gone has an heir if a
+//! new member has taken its address, or if exactly one running member has its name. A name that
+//! several running members carry shows nothing.
 //!
 //! | the member that is gone | its heir | the member |
 //! |---|---|---|
@@ -10,7 +15,7 @@
 //! | ephemeral, and its port refuses | has its name | is replaced at once |
 //! | has announced a restart | has its name | is replaced soon, or at once if the heir is new |
 //! | has left, or is ephemeral and only silent | has its name | [expires](super::expiry) early |
-//! | not ephemeral, and died without a word | has only its name | stays down |
+//! | not ephemeral, and died without notice | has only its name | stays down |
 //!
 //! A process that has ended is on no side of a partition, so dropping it needs no majority. It
 //! still needs an heir, because the member may only be restarting.
@@ -51,25 +56,26 @@ pub(crate) fn concerned(member: &Member, table: &Table, cx: &Context) -> Vec<Nod
     } else {
         vec![member]
     };
-    if only_bearer(&member.name, table).is_some() {
+    if only_running_namesake(&member.name, table).is_some() {
         concerned.extend(table.named(&member.name).filter(|other| !other.is_present()));
     }
     concerned.into_iter().map(|member| member.id).collect()
 }
 
+/// Returns the only running member with the name of `member`, if the name can make it an heir.
 fn heir_by_name<'a>(member: &Member, table: &'a Table, cx: &Context) -> Option<&'a Member> {
     let may_have_heir = member.labels.is_ephemeral() || member.has_announced_leave();
-    // An heir leaves the decision to the others. Otherwise two twins could each remove the other,
-    // and both be a majority of one.
+    // An heir leaves the decision to the other members. Otherwise two hosts with one name could
+    // each remove the other, and both be a majority of one.
     let is_own_name = cx.me.config().identity.name == member.name;
     if member.is_present() || !may_have_heir || is_own_name {
         return None;
     }
-    only_bearer(&member.name, table)
+    only_running_namesake(&member.name, table)
 }
 
 /// Returns the running member with this name, if there is exactly one.
-fn only_bearer<'a>(name: &Name, table: &'a Table) -> Option<&'a Member> {
+fn only_running_namesake<'a>(name: &Name, table: &'a Table) -> Option<&'a Member> {
     let mut bearers = table.bearers(name);
     let first = bearers.next();
     first.filter(|_| bearers.next().is_none())
@@ -78,14 +84,14 @@ fn only_bearer<'a>(name: &Name, table: &'a Table) -> Option<&'a Member> {
 /// Returns whether the process of `member` has ended, and is not just restarting.
 fn has_ended_for_good(member: &Member, heir: &Member, cx: &Context) -> bool {
     match (member.state.liveness, member.ending()) {
-        // The heir may be a twin, and the member may only be restarting its agent.
+        // The heir may be a second host with this name, while the member only restarts its agent.
         (Liveness::Away, Some(Ending::Announced)) => {
             let lasted = member.lasted(cx.now);
             lasted >= settles_in(member, cx) || was_new(heir, lasted, member, cx)
         }
         (Liveness::Down, Some(Ending::Announced | Ending::Refused)) => true,
-        // Dropping it needs no majority, so the word of others is not enough. One that has left
-        // counts no more, and its last record may still be on its way.
+        // Dropping the member needs no majority, so a report of others is not enough. A member that
+        // has left no longer counts anyway, and its last record may still be on its way.
         _ => false,
     }
 }
@@ -105,7 +111,7 @@ fn takes_address(heir: &Member, gone: &Member, cx: &Context) -> bool {
     // Many members can advertise one address. Only handshakes show that both were there.
     let were_there =
         heir.is_established() && gone.is_established() && heir.path.source == gone.path.source;
-    // A host that should stay keeps its alarm and its failover when its address is reused.
+    // A host that is not ephemeral keeps its alarm and its failover when its address is reused.
     if !were_there || !gone.labels.is_ephemeral() {
         return false;
     }

@@ -1,11 +1,12 @@
-//! Graceful leave: announced to the neighbours and some others, confirmed by them, never mistaken
-//! for a death.
+//! Announces that this node stops, and handles such announcements of other members.
 //!
-//! A node that leaves passes on what it hears until two members that stay have confirmed. So many
+//! You stop the agent of `db1` for an upgrade. If it just fell silent, the others would declare it
+//! down and raise an alarm. So `db1` tells its neighbours and a few others, which confirm that.
+//! Until two members that stay have confirmed, `db1` also passes on what it hears, so that many
 //! members can leave at once.
 //!
-//! A graceful leave with a time means that the member will be back: it is *away*. Each member waits
-//! for it on its own, and declares it down if it is not back in time.
+//! If `db1` says when it will be back, it is *away*. Each member waits for it on its own, and
+//! declares it down if it is not back in time.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -26,15 +27,17 @@ use crate::proto::table::{Member, Sender, Table, Urgency};
 use crate::proto::timing;
 use crate::wire::{Cause, Leave, LeaveAck, Message, Rumor, WireState};
 
-/// Members next to the neighbours that are told.
-const TOLD_AT_RANDOM: usize = 3;
-/// Members that are told in each round of a [`search()`].
-const SEARCHED_AT_ONCE: usize = 16;
-/// A stop is recent for so long, …
-const RECENT: Duration = Duration::from_secs(30);
-/// … and while it is among so many newest ones. Otherwise the traffic of a shutdown would grow with
-/// the square of the members.
-const RECENT_MAX: usize = 32;
+/// The random members that are told in addition to the neighbours, which may be leaving too.
+const RANDOM_MEMBERS_TOLD: usize = 3;
+/// The members that are told in each round of a [`search()`]. The limit keeps a node in a large
+/// cluster from contacting all members at once.
+const MEMBERS_PER_SEARCH_ROUND: usize = 16;
+/// For how long after a member's graceful stop this node hands that news over when it stops itself.
+/// The member that confirmed a stop may be the only one that knows of it.
+const RECENT_STOP_AGE_MAX: Duration = Duration::from_secs(30);
+/// The most stops that are handed over in that way. Without a limit, the traffic of a shutdown
+/// would grow with the square of the members.
+const RECENT_STOPS_MAX: usize = 32;
 
 /// Begins to announce the leave, for good or for a restart.
 pub(crate) fn announce(
@@ -46,7 +49,7 @@ pub(crate) fn announce(
     let others = members.present().map(|member| member.id);
     // The neighbours may be leaving, too.
     let mut others: Vec<NodeId> = others.filter(|id| !notified.contains(id)).collect();
-    notified.extend(net.cx.rng.draw(&mut others, TOLD_AT_RANDOM));
+    notified.extend(net.cx.rng.draw(&mut others, RANDOM_MEMBERS_TOLD));
     net.cx.me.start_leaving(Announcement::new(
         notified,
         back_within,
@@ -55,12 +58,13 @@ pub(crate) fn announce(
     // From now on this node judges no member and sends no heartbeats.
     net.cx.timers.clear();
     if back_within.is_none() {
-        memory::part(members, &mut net.cx);
+        memory::save_addresses_only(members, &mut net.cx);
     } else {
         // The other side of a partition may have declared this node down. Within one incarnation,
-        // that verdict would replace `away` when the partition heals, and nobody could refute it.
+        // that verdict would replace `away` when the partition heals, and this node would no longer
+        // be running to refute it.
         net.cx.me.renew();
-        memory::note_ages(members);
+        memory::request_saving_ages(members);
         memory::save(members, &mut net.cx);
     }
     repeat(members, net);
@@ -97,7 +101,8 @@ pub(crate) fn search(
 
     let (earlier, later): (Vec<_>, Vec<_>) =
         candidates.into_iter().partition(|id| Some(*id) <= last);
-    let chosen: Vec<NodeId> = later.into_iter().chain(earlier).take(SEARCHED_AT_ONCE).collect();
+    let chosen: Vec<NodeId> =
+        later.into_iter().chain(earlier).take(MEMBERS_PER_SEARCH_ROUND).collect();
     for id in &chosen {
         let is_established = members.get(*id).is_some_and(Member::is_established);
         match addresses.get(id) {
@@ -116,7 +121,8 @@ pub(crate) fn search(
 /// A stop from before the start of its process is left out, because a new process pulls all tables
 /// and records anyway.
 pub(crate) fn missed_by(id: NodeId, table: &Table, now: Timestamp) -> impl Iterator<Item = NodeId> {
-    let unreached = table.get(id).and_then(|it| Some(it.lasted(now)..it.runs_for(now)?));
+    let unreached =
+        table.get(id).and_then(|member| Some(member.lasted(now)..member.runs_for(now)?));
     let unreached = unreached.unwrap_or_default();
     let stopped = table.iter().filter(|member| has_said_farewell(member));
     stopped.filter(move |member| unreached.contains(&member.lasted(now))).map(|member| member.id)
@@ -124,10 +130,11 @@ pub(crate) fn missed_by(id: NodeId, table: &Table, now: Timestamp) -> impl Itera
 
 /// Returns the members that have recently stopped gracefully, the newest first.
 pub(crate) fn recent_stops(table: &Table, now: Timestamp) -> Vec<NodeId> {
-    let is_recent = |member: &&Member| has_said_farewell(member) && member.lasted(now) < RECENT;
+    let is_recent =
+        |member: &&Member| has_said_farewell(member) && member.lasted(now) < RECENT_STOP_AGE_MAX;
     let mut stopped: Vec<&Member> = table.iter().filter(is_recent).collect();
     stopped.sort_by_key(|member| member.lasted(now));
-    stopped.into_iter().take(RECENT_MAX).map(|member| member.id).collect()
+    stopped.into_iter().take(RECENT_STOPS_MAX).map(|member| member.id).collect()
 }
 
 /// Tells `to` which of the `subjects` have stopped gracefully.
@@ -141,11 +148,13 @@ pub(crate) fn pass_on(to: NodeId, subjects: &[NodeId], table: &Table, net: &mut 
 
 /// Returns whether `member` has itself said that it stops, so that it will confirm nothing.
 pub(crate) fn has_said_farewell(member: &Member) -> bool {
-    // One that is missing after a restart of this node is away too, but may well run.
+    // A member that is missing after a restart of this node is listed as away too, but may be
+    // running.
     let is_away = member.state.liveness == Liveness::Away;
     member.state.liveness == Liveness::Left || is_away && member.absent() != Some(Absent::Missing)
 }
 
+/// Handles the announcement of `from` that it stops, and confirms it.
 pub(crate) fn on_leave(
     from: Sender,
     leave: Leave,
@@ -171,14 +180,15 @@ pub(crate) fn on_leave(
     if net.cx.me.is_running() {
         messages::send(id, Message::LeaveAck(LeaveAck { incarnation }), members, net);
     } else if net.cx.me.leaving().is_some_and(|leaving| leaving.take_answer(id)) {
-        // A node that leaves itself cannot pass it on for long, so its confirmation would be worth
-        // nothing. The sender must not wait for one.
+        // A node that is leaving itself cannot pass the news on for long, so its confirmation would
+        // be worth nothing. It answers with its own leave, so that the sender does not wait.
         messages::send_leave(id, members, net);
     }
     members.apply(id, State::from_wire(wire_state, incarnation, net.cx.now), Some(id), net);
     Ok(())
 }
 
+/// Records that `id` has confirmed the leave of this node.
 pub(crate) fn on_leave_ack(id: NodeId, ack: LeaveAck, cx: &mut Context) -> Result<(), DropReason> {
     let own = cx.me.incarnation();
     let leaving = cx.me.leaving().ok_or(DropReason::Unsolicited)?;
@@ -198,7 +208,7 @@ pub(crate) fn on_return_due(id: NodeId, members: &mut Membership, net: &mut Tran
     }
     let Some(mut member) = members.get_mut(id) else { return };
     let incarnation = member.state.incarnation;
-    // One that is away without a word has a cause already.
+    // A missing member, which is away without an announcement, has a cause already.
     let known = member.known_cause().cloned();
     *member.cause_mut() = known.or_else(|| Some(Cause::did_not_return(id, incarnation)));
     let source = member.path.source;

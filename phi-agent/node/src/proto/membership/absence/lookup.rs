@@ -1,8 +1,11 @@
-//! Anti-entropy for absent members, which no digest covers.
+//! Asks other members what has become of the absent ones. This is their anti-entropy.
+//!
+//! `web1` was off while `db3` was forgotten, and still counts it. Comparing tables does not show
+//! that, because the digests cover only members that are present. So `web1` asks a random member:
 //!
 //! ```text
-//!  a ── "I count x, y and z" ─────────────▶ b    pulls those that it does not know
-//!  a ◀── x is down, y has left, forget z ── b
+//! web1 ── "I count db1, db2 and db3" ───────────────▶ web2   pulls those that it does not know
+//! web1 ◀── db1 is down, db2 has left, forget db3 ──── web2
 //! ```
 //!
 //! A node without absent members sends nothing. Tombstones are the evidence in these answers, so
@@ -20,10 +23,12 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 use crate::wire::{Lookup, Presence, RUMORS_MAX, Rumor, Rumors, fit_rumors};
 
-/// The newest tombstones follow each handshake. A member asks for the others.
+/// The newest tombstones, which are sent unasked after each handshake. Only a node that has at
+/// least so many can lack older ones, and asks for those.
 const TOMBSTONES_IN_HANDSHAKE: usize = 32;
 
-/// Asks a random member: in each beat while this node is catching up, and rarely after.
+/// Sends a lookup to a random member: in each beat while this node is catching up, and rarely
+/// afterwards.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     let is_settled = super::is_settled(members.knowledge(net), &net.cx);
     // A lost majority can last for days. Once the answers change nothing, there is no hurry.
@@ -159,7 +164,8 @@ pub(crate) fn tell_newest(id: NodeId, table: &Table, net: &mut Transport) {
     }
 }
 
-/// Returns what has become of `id`. If it is present, the digests show that.
+/// Returns the rumor that says what has become of `id`. A member that is present needs none,
+/// because the digests cover it.
 fn absence_rumor(id: NodeId, table: &Table, cx: &Context) -> Option<Rumor> {
     let incarnation = table.last_incarnation(id)?;
     let Some(member) = table.get(id) else { return Some(Rumor::Forget { id, incarnation }) };

@@ -1,11 +1,15 @@
-//! What this node remembers of the others. After a power cut of all hosts, only this shows that one
-//! of them is missing.
+//! Saves the members for the next process of this node, and uses what the last process has saved.
+//!
+//! After a power cut, `web1` and `web2` boot, and `db1` does not. No running member has ever heard
+//! `db1`, so without the disk it would vanish without an alarm. `web1` therefore counts each saved
+//! member, sends hellos to its address, and lists it as *missing* if the others are back and it is
+//! not.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::search;
-use super::{Restored, Setup, Surroundings, TOMBSTONES_KEPT};
+use super::{CurrentCluster, Restored, Setup, TOMBSTONES_KEPT};
 use crate::ident::NodeId;
 use crate::proto::absent;
 use crate::proto::config::MembersMax;
@@ -20,14 +24,16 @@ use crate::proto::table::{Evidence, Member, Table};
 use crate::proto::timing;
 use crate::wire::Presence;
 
-/// The members that are saved in one beat, on average. So a large table is saved less often.
-const SAVED_PER_BEAT: u64 = 100;
+/// The members that are saved per beat, on average. Each save writes the whole table, so a table of
+/// 1,000 members is saved at most in every eleventh beat.
+const MEMBERS_SAVED_PER_BEAT: u64 = 100;
 
 /// How often the age of a gone member is saved within `forget-after`: about hourly by default. A
 /// power cut of all hosts loses the time since the last save.
 const SAVES_PER_EXPIRY: u32 = 64;
 
-/// Otherwise, short tasks with ever new names on one host would keep the disks of all hosts busy.
+/// The shortest time between two saves if only services have changed. Without it, short tasks with
+/// ever new names on one host would keep the disks of all hosts busy.
 const SERVICES_SAVE_SPACING: Duration = Duration::from_secs(10);
 
 /// Uses what an earlier process of this node knew, and says hello where members were. `earlier` is
@@ -77,7 +83,7 @@ pub(crate) fn on_seed_names(names: BTreeSet<String>, members: &mut Membership) {
     }
 }
 
-/// Has the table saved again, because the keys or the seeds have changed.
+/// Asks for the table to be saved again, because the keys or the seeds have changed.
 pub(crate) fn on_new_setup(members: &mut Membership) {
     // Until this node has found a member, the file of the last process says more than its table.
     if members.len() > 0 {
@@ -108,7 +114,7 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
 
 fn has_moved(members: &Membership, net: &Transport) -> bool {
     let Some(possible) = &members.possible_move else { return false };
-    let current = Surroundings {
+    let current = CurrentCluster {
         table: members,
         inquired: members.inquiries.subjects().count(),
         setup: setup(members, &net.cx),
@@ -120,16 +126,16 @@ fn has_moved(members: &Membership, net: &Transport) -> bool {
 /// Saves the table if that is due.
 pub(crate) fn on_beat(members: &mut Membership, cx: &mut Context) {
     if cx.since(members.saved_at) >= cx.me.config().forget_after / SAVES_PER_EXPIRY {
-        note_ages(members);
+        request_saving_ages(members);
     }
     let is_due = members.has_news || cx.since(members.saved_at) >= SERVICES_SAVE_SPACING;
-    if is_due && cx.me.beat().is_multiple_of(1 + members.len() as u64 / SAVED_PER_BEAT) {
+    if is_due && cx.me.beat().is_multiple_of(1 + members.len() as u64 / MEMBERS_SAVED_PER_BEAT) {
         save(members, cx);
     }
 }
 
-/// Has the table saved again if any of its members is on its way to expiry.
-pub(crate) fn note_ages(members: &mut Membership) {
+/// Asks for the table to be saved again if it has members whose age counts towards their expiry.
+pub(crate) fn request_saving_ages(members: &mut Membership) {
     if members.count(Liveness::Down) + members.count(Liveness::Left) > 0 {
         members.request_saving();
     }
@@ -141,10 +147,12 @@ pub(crate) fn save(members: &mut Membership, cx: &mut Context) {
         return;
     }
     (members.has_news, members.has_new_services, members.saved_at) = (false, false, cx.now);
-    // While the move is open, the next process must face the same question as this one.
+    // While a move to another cluster is undecided, only the old members are saved. The next
+    // process must face the same question as this one.
     let likely_move = members.likely_move();
-    let known =
-        members.iter().filter(|member| likely_move.is_none_or(|it| it.remembers(member.id)));
+    let known = members
+        .iter()
+        .filter(|member| likely_move.is_none_or(|likely| likely.remembers(member.id)));
     let known = known.map(|member| member.presence(cx.now));
     let all = known.chain(members.expected.remembered().cloned());
     remember(all.take(MembersMax::MAX).collect(), members, cx);
@@ -156,14 +164,14 @@ fn remember(members: Vec<Presence>, table: &Table, cx: &mut Context) {
 }
 
 /// Gives the driver only the addresses of the others, because this node leaves for good. Members
-/// come and go without it, so its next process must not miss any.
-pub(crate) fn part(members: &mut Membership, cx: &mut Context) {
+/// will come and go without it, so its next process must not list any of them as missing.
+pub(crate) fn save_addresses_only(members: &mut Membership, cx: &mut Context) {
     members.possible_move = None;
     let parted = |member: &Member| absent::encode_parted(member.presence(cx.now));
     remember(members.present().take(REMEMBERED_MAX).map(parted).collect(), members, cx);
 }
 
-/// Enters the members that did not come back although others did.
+/// Adds the remembered members to the table as missing, if they are not back although others are.
 pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
     if members.likely_move().is_some() {
         return; // they still count, but another cluster must not hear of them
@@ -185,20 +193,21 @@ pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
     for member in missing {
         let member = super::as_missing(member, up_for);
         let is_taken = members.owner(member.session).is_some() || member.id == net.cx.me.id();
-        // In a full table, those that are there come first.
+        // In a full table, members that are present take precedence.
         if !is_taken && let Err(reason) = members.admit(&member, member.addr, None, net) {
             net.cx.outbox.count_drop(reason);
         }
-        // Witnesses may check its host where an earlier process has met it. Any other saved address
-        // may have come from a liar.
-        let was_met = members.sought.contains(&(member.id, member.addr));
-        if let Some(mut entered) = members.get_mut(member.id).filter(|_| was_met && !is_taken) {
+        // Witnesses may check its host at an address that a handshake of an earlier process has
+        // verified. Any other saved address may have come from a liar.
+        let was_verified = members.sought.contains(&(member.id, member.addr));
+        if let Some(mut entered) = members.get_mut(member.id).filter(|_| was_verified && !is_taken)
+        {
             entered.record_evidence(Evidence::SecondSource);
         }
     }
 }
 
-/// Forgets the members called `name` that this node has not met since its start.
+/// Forgets the remembered members called `name`, which have not entered the table since the start.
 pub(crate) fn forget(name: &str, members: &mut Membership, net: &mut Transport) {
     let was_alone = members.expected.is_alone();
     members.expected.forget(name);

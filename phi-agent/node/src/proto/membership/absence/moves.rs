@@ -1,4 +1,9 @@
-//! Whether this host has moved to another cluster, so that it may drop the members of the old one.
+//! Decides whether this host has moved to another cluster, so that it may drop the old members.
+//!
+//! You give `web3` the name or the key of another cluster. It still remembers its old members,
+//! which would count against its majority there. But the change may be a typing error, and dropping
+//! them would then make `web3` a majority of one. So `web3` keeps counting them until it has really
+//! joined another cluster.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +26,10 @@ pub(crate) struct PossibleMove {
 
 impl PossibleMove {
     pub(crate) fn new<'a>(earlier: Setup, remembered: impl Iterator<Item = &'a Presence>) -> Self {
-        Self { earlier, starts: remembered.map(|it| (it.id, it.incarnation.start)).collect() }
+        Self {
+            earlier,
+            starts: remembered.map(|member| (member.id, member.incarnation.start)).collect(),
+        }
     }
 
     pub(crate) fn remembers(&self, id: NodeId) -> bool {
@@ -38,14 +46,14 @@ impl PossibleMove {
         table.iter().any(is_remembered)
     }
 
-    /// Returns whether this node has found no member yet, or mostly members that are new to it.
+    /// Returns whether the table has no remembered member yet, or mostly members that are new here.
     pub(crate) fn is_likely(&self, table: &Table) -> bool {
         let remembered = table.iter().filter(|member| self.remembers(member.id)).count();
         remembered == 0 || 2 * remembered < table.len()
     }
 
     /// Returns whether this host has joined another cluster.
-    pub(crate) fn is_confirmed(&self, current: &Surroundings<'_>, net: &Transport) -> bool {
+    pub(crate) fn is_confirmed(&self, current: &CurrentCluster<'_>, net: &Transport) -> bool {
         // New hosts may also come to a host that only has a wrong key. So a seed must accept this
         // node, unless the operator has set it up as the first member of another cluster.
         let is_founder = net.contacts().seeds().next().is_none()
@@ -62,14 +70,14 @@ impl PossibleMove {
     /// does not count itself, so forgetting the others gives no majority that was not there before.
     fn has_new_majority(&self, table: &Table, inquired: usize) -> bool {
         let is_new_and_up =
-            |it: &&Member| it.state.liveness == Liveness::Up && !self.remembers(it.id);
+            |member: &&Member| member.state.liveness == Liveness::Up && !self.remembers(member.id);
         let known = table.counted() + inquired;
         2 * table.iter().filter(is_new_and_up).count() > known
     }
 }
 
 /// What this node knows about the cluster that it is in now.
-pub(crate) struct Surroundings<'a> {
+pub(crate) struct CurrentCluster<'a> {
     pub(crate) table: &'a Table,
     /// How many members are down according to this cluster, and not in the table yet.
     pub(crate) inquired: usize,

@@ -1,4 +1,9 @@
-//! What a new process does with each member that the last one has saved.
+//! Decides what a new process does with each member that the last process has saved.
+//!
+//! `web1` restarts, and its disk lists `db1` as up and `db2` as left. `db1` must count against the
+//! majority until `web1` knows more, and its address is a way back into the cluster. `db2` only
+//! needs its entry again. If the settings of `web1` have changed, both may belong to a cluster that
+//! `web1` is no longer in.
 
 use std::net::SocketAddr;
 
@@ -12,7 +17,7 @@ use crate::wire::{Presence, WireState};
 /// The saved members, sorted by what becomes of them.
 #[derive(Debug)]
 pub(crate) struct Restored<'a> {
-    /// These go straight into the table.
+    /// The members that had left. They go straight into the table.
     pub(crate) left: Vec<&'a Presence>,
     /// Unless they had expired, these count until this node learns what became of them.
     pub(crate) remembered: Vec<&'a Presence>,

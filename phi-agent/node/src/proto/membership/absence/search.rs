@@ -1,8 +1,10 @@
-//! The search for members that an earlier process of this node has met.
+//! Keeps contacting the members that an earlier process of this node has completed a handshake
+//! with.
 //!
-//! A saved address gets only a few hellos, because a liar may have named it. One that a handshake
-//! has verified is tried for as long as its member counts. Otherwise hosts would never find each
-//! other if the network comes back after them, and the seeds stay dead.
+//! After a power cut, `web1` and `web2` boot before their switch, and their seed stays dead. A
+//! saved address normally gets only a few hellos, because a liar may have named it. So the two
+//! would have given up when the network comes back, and would never find each other. An address
+//! that a handshake has verified is therefore tried for as long as its member counts.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -13,8 +15,9 @@ use crate::proto::membership::commit::Membership;
 use crate::proto::send::{BACKOFF_MAX, Transport};
 use crate::proto::state::Liveness;
 
-/// The addresses whose turn it is in one beat.
-const PER_BEAT: usize = 2;
+/// The addresses that get a hello in one beat, at most. The search can last for days, so its
+/// traffic must not grow with the number of absent members.
+const ADDRESSES_PER_BEAT: usize = 2;
 
 /// Says hello at the next addresses.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
@@ -24,7 +27,7 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     let mut sought = std::mem::take(&mut members.sought);
     sought.retain(|(id, _)| is_sought(*id, members));
     sought.shrink_to_fit();
-    let count = PER_BEAT.min(sought.len());
+    let count = ADDRESSES_PER_BEAT.min(sought.len());
     for &(_, addr) in sought.iter().take(count) {
         // Another member may have the address by now.
         if !members.is_established_at(addr)
@@ -37,14 +40,17 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     members.sought = sought;
 }
 
-/// Returns where this process or an earlier one has met each member that counts.
+/// Returns the address at which this process or an earlier one has completed a handshake with each
+/// member that counts.
 pub(super) fn verified_addresses(members: &Membership) -> BTreeMap<NodeId, SocketAddr> {
     let earlier = members.sought.iter().copied().filter(|(id, _)| is_sought(*id, members));
-    let met =
-        members.iter().filter(|it| it.is_established() && it.state.liveness != Liveness::Left);
-    earlier.chain(met.map(|member| (member.id, member.path.source))).collect()
+    let established = members
+        .iter()
+        .filter(|member| member.is_established() && member.state.liveness != Liveness::Left);
+    earlier.chain(established.map(|member| (member.id, member.path.source))).collect()
 }
 
+/// Returns whether `id` still counts, and has had no handshake with this process.
 fn is_sought(id: NodeId, members: &Membership) -> bool {
     match members.get(id) {
         Some(member) => !member.is_established() && member.state.liveness != Liveness::Left,

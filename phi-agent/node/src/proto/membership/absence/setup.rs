@@ -1,5 +1,10 @@
-//! A host may move to another cluster, and take its state directory along. So a node saves its
-//! setup together with the members, and the next process compares it with its own.
+//! The settings that say which cluster a node belongs to, as they are saved with the members.
+//!
+//! `web3` may move to another cluster, and take its state directory along. The saved members then
+//! belong to the old cluster. To notice that, a node saves the cluster name, the key ids and the
+//! seeds, and the next process compares them with its own.
+//!
+//! The verified addresses and the services of other hosts are saved in the same value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -8,7 +13,7 @@ use crate::ident::{KeyId, Name, NodeId};
 use crate::proto::context::Context;
 use crate::wire::record::Version;
 
-/// Which cluster a node joins, and where it finds that.
+/// Which cluster a node joins, and through which seeds.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Setup {
     pub(crate) cluster: Name,
@@ -17,14 +22,14 @@ pub struct Setup {
     pub(crate) seeds: BTreeSet<String>,
     /// Where a handshake has shown each member to be. Only a setup on the disk has these.
     pub(crate) verified: BTreeMap<NodeId, SocketAddr>,
-    /// Only a setup on the disk has these.
+    /// The services of the other hosts. Only a setup on the disk has these.
     pub(crate) inventories: Inventories,
 }
 
 /// The services of the other hosts, as an agent saves them.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Inventories {
-    /// The boot of this host in which they were saved, where the system tells.
+    /// The boot of this host in which they were saved, if the operating system identifies boots.
     pub(crate) boot: Option<u32>,
     pub(crate) of_hosts: BTreeMap<NodeId, Inventory>,
 }

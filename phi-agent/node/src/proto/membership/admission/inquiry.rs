@@ -1,8 +1,9 @@
-//! Members that this node does not know, and that the table of another member lists as down.
+//! Gives an unknown member a chance to answer before this node lists it as down.
 //!
-//! That verdict may be out of date: a partition may have just healed, or the member may have
-//! started again. A probe needs a handshake, so this node says hello there. It adopts the verdict
-//! if no handshake follows. Until then, the member counts against the majority.
+//! `web3` joins, and the table of `web1` lists a `db7` as down. That verdict may be out of date: a
+//! partition may have just healed, or `db7` may have started again. `web3` cannot probe `db7`
+//! without a handshake, so it sends a hello, and adopts the verdict if no handshake follows. This
+//! wait is an *inquiry*. Until it ends, `db7` counts against the majority.
 
 use std::collections::BTreeMap;
 
@@ -11,8 +12,8 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::wire::{Presence, Span};
 
-/// The most members at a time. Each takes one of the addresses that this node may contact, and the
-/// living members need those more.
+/// The most inquiries at a time. Each uses one of the limited addresses that this node may contact,
+/// and the live members need those more. Further verdicts are adopted without an inquiry.
 const INQUIRIES_MAX: usize = 64;
 
 /// The verdicts that wait for the answer to a hello.
@@ -32,7 +33,7 @@ pub(crate) struct Inquiry {
 #[derive(Debug, Clone, Copy)]
 pub(crate) struct Origin {
     pub(crate) source: NodeId,
-    /// Nothing shows that this node can use the reported address.
+    /// Whether the reported address may work only from the source, like that of a container.
     pub(super) may_have_private_addr: bool,
 }
 

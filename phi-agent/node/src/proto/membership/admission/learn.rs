@@ -1,8 +1,14 @@
-//! What others tell about who exists.
+//! Handles the entries that other members send from their tables.
 //!
-//! What others say about a member that this node watches and hears neither revives nor removes it,
-//! and does not change its incarnation. A new member must show itself, or two members must report
-//! it. One is enough for a known member at its known address, if this node does not hear it.
+//! `web2` tells `web1` about `db7`. A lie must neither add invented members nor remove real ones,
+//! so what `web1` does depends on what it knows of `db7` itself:
+//!
+//! - If `web1` watches `db7` and hears it, the report neither revives nor removes `db7`, and does
+//!   not change its incarnation.
+//! - If `db7` is unknown, it must complete a handshake, or a second member must report it.
+//! - If `db7` is known at the reported address, and `web1` does not hear it, one report of a new
+//!   process is enough.
+//!
 //! [`single_source`] has the exception for members that only one other member reaches.
 
 use std::net::SocketAddr;
@@ -51,7 +57,7 @@ pub(crate) fn on_page(
     result
 }
 
-/// Handles what `from` tells about a member.
+/// Handles one entry of the table of `from`.
 pub(crate) fn learn(
     from: Sender,
     presence: &Presence,
@@ -77,7 +83,7 @@ pub(crate) fn learn(
         return on_new_process(from, presence, members, net);
     };
     if session != presence.session {
-        // It is about a process of the past, or about one that does not know its earlier starts.
+        // The report is about an earlier process, or about one that has lost its count of starts.
         if incarnation.start == state.incarnation.start && !state.liveness.is_present() {
             visit(presence.addr, members, net);
         }
@@ -100,7 +106,7 @@ pub(crate) fn learn(
         }
     }
     match wire_state {
-        // The table may be one from the other side of a partition, so the member shall answer.
+        // The table may come from the other side of a partition, so the member is asked first.
         WireState::Down if net.cx.has(Safeguard::Notices) => {
             let age = presence.lasted.get();
             let is_fresh = !age.is_zero() && age < timing::RUMOR_AGE.of(net.cx.me.interval());
@@ -112,7 +118,7 @@ pub(crate) fn learn(
             on_move(from, presence, members, net);
             let result = claims::on_found(from, id, claim, members, net);
             challenge_if_absent(from.id, presence, members, net);
-            // If one source was not enough for its return, a handshake is.
+            // If one source was not enough to bring the member back, a handshake will be.
             let is_still_gone =
                 |member: &Member| !member.is_present() && member.state.yields_to(claim);
             if wire_state == WireState::Alive && members.get(id).is_some_and(is_still_gone) {
@@ -123,8 +129,9 @@ pub(crate) fn learn(
     }
 }
 
-/// Has a member refute that it is missing or down, if `source` lists it as up in the same
-/// incarnation. This node cannot reach it, and no other member would tell it.
+/// Asks `source` to pass a notice on to a member that is missing or down here, if `source` lists it
+/// as up in the same incarnation. The member can then refute that. This node cannot reach it, and
+/// no other member would tell it.
 fn challenge_if_absent(
     source: NodeId,
     reported: &Presence,
@@ -136,14 +143,14 @@ fn challenge_if_absent(
     };
     let Some(known) = members.get(reported.id).filter(is_contradicted) else { return };
     let is_missing = known.absent() == Some(Absent::Missing);
-    // Others learn a verdict from this node's table, but a bridge may never read that.
-    let is_news_to_bridge = known.state.liveness == Liveness::Down
+    // Others learn a verdict from this node's table, but the preferred helper may never read that.
+    let is_news_to_helper = known.state.liveness == Liveness::Down
         && net.cx.has(Safeguard::RelayedVouches)
         && net.bridge(members) == Some(source);
     if is_missing {
         members.sources.confirm(reported, source, net.cx.now); // so that the source is asked again
     }
-    let is_needed = is_missing || is_news_to_bridge;
+    let is_needed = is_missing || is_news_to_helper;
     if is_needed && net.may(Limit::Later, reported.id, timing::NOTICE_SPACING) {
         let notice = Rumor::Notice { id: reported.id, incarnation: reported.incarnation };
         messages::send_rumor(source, notice, members, net);
@@ -157,8 +164,9 @@ fn ask_for_incarnation(id: NodeId, table: &Table, net: &mut Transport) {
     }
 }
 
-/// Handles the news that there is a member, or a later process of one. One member alone is not
-/// believed about a new one: it could invent hundreds, and all would seem to watch the real ones.
+/// Handles the report of an unknown member, or of a later process of a known one. A single source
+/// is not believed about a new member: a liar could invent hundreds, which would become the
+/// observers of the real ones.
 ///
 /// The test `long_invented_members_hide_no_death` needs the rule, and
 /// `many_dead_members_take_few_addresses_and_a_forgotten_one_stays_away` its exception at a start.
@@ -170,7 +178,7 @@ fn on_new_process(
 ) -> Result<(), DropReason> {
     let Presence { id, incarnation, addr, .. } = *presence;
     if first_hand::hears(id, members, &net.cx) {
-        refute::tell_of_later(id, incarnation, members, net); // it will say so itself
+        refute::send_later_incarnation(id, incarnation, members, net); // it will say so itself
         return Err(DropReason::Stale);
     }
     let is_alive = presence.wire_state == WireState::Alive;
@@ -178,7 +186,7 @@ fn on_new_process(
     if !is_alive && members.expected.remembers_newer(presence, net.cx.now) {
         return Err(DropReason::Stale);
     }
-    // Without a third member, no second one can report a process that does not answer.
+    // Without a handshake with a third member, no second source can report a silent process.
     let is_only_source = members.met().all(|member| [from.id, id].contains(&member.id));
     let is_believed = if is_alive {
         let is_silent =
@@ -193,7 +201,7 @@ fn on_new_process(
             || members.get(id).is_some_and(Member::is_missing)
             || join::is_starting(net.cx.runs_for().get(), &net.cx)
     };
-    // A marked report may only repeat what the first source has said.
+    // A report with the single-source mark may only repeat what the first source has said.
     let support = if presence.is_single_source {
         Support::First
     } else {
@@ -203,9 +211,10 @@ fn on_new_process(
     let is_exception = !is_confirmed
         && !is_believed
         && single_source::is_believed(presence, from.id, members, net);
-    let needs_mark = is_exception || !is_confirmed && single_source::is_known_as_such(id, members);
-    // Only a handshake shows which of two namesakes has the address. But one behind another host
-    // has an address of its own there, and must cause the alarm about its name.
+    let needs_mark =
+        is_exception || !is_confirmed && single_source::is_or_was_single_source(id, members);
+    // Only a handshake shows which of two namesakes has the address. But a namesake behind another
+    // host has that address on another network. It is admitted, so that its name raises the alarm.
     let is_taken = is_alive
         && !needs_mark
         && members.namesakes_at(addr, (id, &presence.name)).any(Member::is_established);
@@ -234,8 +243,8 @@ fn on_new_process(
     if support != Support::Repeated || is_believed || is_exception {
         return Ok(());
     }
-    // A running process can take a later start. The visit confirms that, except for a seed, which
-    // gets no hello once it is met.
+    // A running process can take a later start. The hello above confirms that, except for a seed,
+    // which gets no hello after its handshake.
     // See `long_all_learn_a_later_start_of_a_process_that_they_have_met`.
     let is_established =
         |known: &Member| known.is_established() && known.session == presence.session;
@@ -243,8 +252,8 @@ fn on_new_process(
         ask_for_incarnation(id, members, net);
     }
     if is_alive && is_unwatched(id, from.id, members, net) && net.may_question() {
-        // A notice would spread, and members that have not met a slow joining node would believe
-        // it.
+        // This is a query and not a notice. A notice would spread, and members that have had no
+        // handshake with a slow joining node would believe it.
         messages::send_query(from.id, id, members, net);
     }
     Err(DropReason::Stale)
@@ -255,13 +264,13 @@ fn is_unanswered(reported: &Presence, members: &Membership, net: &Transport) -> 
     // A member behind this host may have the same inner address as one behind another host.
     net.contacts().is_silent(reported.addr)
         || members.is_established_at(reported.addr)
-            && single_source::is_known_as_such(reported.id, members)
+            && single_source::is_or_was_single_source(reported.id, members)
 }
 
 /// Returns whether `reported` is the graceful leave of a later process of a member that is absent
 /// here.
 ///
-/// That process may have met only one member before it stopped, so no second source may ever come.
+/// That process may have reached only one member before it stopped, so no second source may come.
 /// One source would be believed about its return too, so this gives a liar no new power.
 fn is_later_leave(reported: &Presence, members: &Membership) -> bool {
     let is_graceful_leave =
@@ -324,7 +333,8 @@ fn admit_from(
     net: &mut Transport,
 ) -> Result<(), DropReason> {
     members.admit(reported, reported.addr, Some(origin.source), net)?;
-    if let Some(mut member) = members.get_mut(reported.id).filter(|it| !it.is_established()) {
+    if let Some(mut member) = members.get_mut(reported.id).filter(|member| !member.is_established())
+    {
         member.record_evidence(if origin.may_have_private_addr {
             Evidence::AddressMayBePrivate
         } else {
@@ -380,7 +390,8 @@ fn inquire(
         return false;
     }
     if let Some(open) = members.inquiries.get_mut(presence.id) {
-        open.origin.may_have_private_addr &= origin.may_have_private_addr; // a second source has come
+        // A second source can end the doubt about the address.
+        open.origin.may_have_private_addr &= origin.may_have_private_addr;
         return true;
     }
     if !members.inquiries.has_room() || !hello::try_once(presence.addr, members, net) {
@@ -409,14 +420,14 @@ pub(crate) fn on_inquiry_due(id: NodeId, members: &mut Membership, net: &mut Tra
 /// `the_only_source_of_a_silent_process_is_asked_about_it_once_other_tables_agree`.
 fn is_unwatched(id: NodeId, source: NodeId, members: &Membership, net: &Transport) -> bool {
     let then = net.cx.now - timing::RUMOR_AGE.of(net.cx.me.interval());
-    let place = members.sources.place(id, source, then);
-    place.is_some_and(|addr| single_source::is_out_of_reach(addr, members, net))
+    let reported_addr = members.sources.place(id, source, then);
+    reported_addr.is_some_and(|addr| single_source::is_out_of_reach(addr, members, net))
         && has_no_second_source(members, net)
 }
 
-/// Returns whether waiting for a second source is in vain: a neighbour knows no more than this
-/// node, or it reaches them only through a hub. While a cluster forms, a second source is only
-/// late.
+/// Returns whether waiting for a second source is in vain: a neighbour's table equals that of this
+/// node, or this node needs a helper to reach its neighbours. While a cluster forms, a second
+/// source is only late.
 fn has_no_second_source(table: &Table, net: &Transport) -> bool {
     net.join.has_agreed_lately(&net.cx) || net.bridge(table).is_some()
 }
@@ -453,7 +464,7 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
     }
 }
 
-/// Says hello soon where a process is said to be.
+/// Sends a hello soon to `addr`, where a process is reported to be.
 fn visit(addr: SocketAddr, table: &Table, net: &mut Transport) {
     // A lie must not make this node contact a member again and again.
     let there = table.at(addr).filter(|id| table.get(*id).is_some_and(Member::is_established));
@@ -462,7 +473,7 @@ fn visit(addr: SocketAddr, table: &Table, net: &mut Transport) {
     }
 }
 
-/// Handles a later address of a member whose process is the known one.
+/// Handles a report that the known process of a member has moved to another address.
 fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mut Transport) {
     let id = presence.id;
     let Some(mut member) = members.get_mut(id) else { return };
@@ -472,8 +483,8 @@ fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mu
     *member.may_have_moved_mut() |= member.path.source != presence.addr;
     if from.id == id {
         *member.placed_mut() = presence.placed;
-        // It still sends from where it is listed. The new address may be one that only the members
-        // behind its host use.
+        // If the member still sends from its listed address, that stays. The new address may be one
+        // that only the members behind its host use.
         let is_still_there = member.addr == member.path.source && !member.addr.ip().is_loopback();
         if !is_still_there {
             members.relist(id, presence.addr, &mut net.cx);
@@ -482,8 +493,8 @@ fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mu
     } else if !member.is_observed() {
         visit(presence.addr, members, net); // if it is there, it will prove it
     } else if net.may(Limit::Hello, id, timing::NOTICE_SPACING) {
-        // If this node has moved as well, the neighbour cannot tell it. So it must not wait for
-        // silence.
+        // If this node has moved as well, the neighbour cannot reach it to report the move. So this
+        // node makes contact at once, and does not wait for silence.
         hello::contact(presence.addr, Purpose::Introduced, members, net);
     }
 }

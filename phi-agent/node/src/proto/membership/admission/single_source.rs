@@ -1,18 +1,22 @@
-//! Members that only one other member reaches, such as containers on its internal network.
+//! Counts members that only one other member reaches, such as containers on its internal network.
 //!
-//! If only their host counted them, it could hold a majority of its own. So the others believe
-//! that one source in the end, and count them too.
+//! `web1` runs four containers whose agents reach only `web1`. By the rule of two sources, `db1`
+//! and `db2` would never count them. In a partition, `web1` would then have five of seven members,
+//! and `db1` and `db2` two of three: both sides would hold a majority. So `db1` believes a single
+//! source that keeps reporting such members, and counts them too.
 //!
-//! One such member alone is safe, because majorities of two counts that differ by one overlap.
-//! Counting it would only cost a failover when its host dies. So this takes two of them.
+//! It does so only if there are at least two. One such member alone is safe, because majorities of
+//! two counts that differ by one overlap. Counting it would only cost a failover when its host
+//! dies.
 //!
-//! Two hosts with one such member each see only the other's, and cannot tell that their own is the
-//! second. They learn it from a third host, which passes both on with a
+//! If `web1` and `web2` have one container each, each host sees only the other's, and cannot tell
+//! that its own is the second. They learn that from `db1`, which passes both on with a
 //! [mark](Presence::as_single_source). A marked report is never a second source, so a liar adds no
-//! more than [`BELIEVED_MAX`] members to any table, whatever it tells the others.
+//! more than [`SINGLE_SOURCE_MEMBERS_MAX`] members to any table, whatever it tells the others.
 //!
-//! Such a member only counts. Its address means something on the network of its source alone, so
-//! it is [never routed to](Member::is_unroutable), and another member may have it here.
+//! On `db1`, such a container only counts for the majority. Its address works only on the network
+//! of `web1`, and another member may have the same address here. So it is
+//! [never routed to](Member::is_unroutable).
 
 use std::net::SocketAddr;
 
@@ -31,14 +35,17 @@ use crate::proto::table::{Evidence, Member, Table};
 use crate::proto::timing;
 use crate::wire::{Presence, WireState};
 
-/// The most members that rest on one source. By default, one host can run as many.
-const BELIEVED_MAX: usize = 8;
+/// The most members that are listed on the report of one source, which limits what a liar can add.
+/// It equals the number of members that one host may run by default.
+const SINGLE_SOURCE_MEMBERS_MAX: usize = 8;
 
-/// A neighbour that has sent no heartbeat for so many intervals is not just late.
-const HEARTBEATS_MISSED: u32 = 5;
+/// The intervals without a heartbeat after which this node pulls the table of a neighbour that
+/// still answers probes. After fewer, the heartbeats may only be late.
+const MISSED_HEARTBEATS_UNTIL_PULL: u32 = 5;
 
-/// The beats between two pulls from such a neighbour. A report stays current for ten.
-const PULL_BEATS: u64 = 3;
+/// The beats between two pulls from such a neighbour. A report stays current for only ten beats, so
+/// the pulls must repeat it sooner.
+const BEATS_BETWEEN_PULLS: u64 = 3;
 
 /// Returns whether to list the unknown member that `source` has `reported`, without a second
 /// source.
@@ -51,13 +58,13 @@ pub(crate) fn is_believed(
     let is_another = |(other, source): (&Presence, NodeId)| {
         other.id != reported.id && is_insisted_on(other.id, source, members, net)
     };
-    let has_company = || {
+    let is_one_of_several = || {
         members.sources.reported_alive(&net.cx).any(is_another)
             || members.present().any(Member::is_single_source)
     };
     // With the mark, another member has already waited, and has found two.
     let is_due = reported.is_single_source && members.get(reported.id).is_none()
-        || is_insisted_on(reported.id, source, members, net) && has_company();
+        || is_insisted_on(reported.id, source, members, net) && is_one_of_several();
     is_due && has_room(reported, members)
 }
 
@@ -71,7 +78,7 @@ pub(crate) fn admit(
     members.admit(&reported.as_single_source(), reported.addr, Some(source), net)?;
     let uncounted = marked(members).filter(|member| is_uncounted(member));
     if let Some(oldest) = uncounted.min_by_key(|member| member.since).map(|member| member.id)
-        && marked(members).count() > BELIEVED_MAX
+        && marked(members).count() > SINGLE_SOURCE_MEMBERS_MAX
     {
         members.dismiss(oldest, Change::Forgotten, &mut net.cx);
     }
@@ -79,7 +86,8 @@ pub(crate) fn admit(
 }
 
 /// Doubts the address of `id`, which `source` says is back, if this node has never had a reason to
-/// trust it. A new node takes any word about absent members, and a return brings no address.
+/// trust that address. A node that starts believes a single report about an absent member, and the
+/// news of a return carries no address.
 pub(crate) fn on_return(id: NodeId, source: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(member) = members.get(id).filter(|member| !member.is_established()) else { return };
     let is_doubted = member.is_unroutable() || !member.is_addr_backed();
@@ -121,22 +129,25 @@ pub(super) fn shares_network(source: NodeId, table: &Table) -> bool {
     table.get(source).is_some_and(|source| source.path.source.ip().is_loopback())
 }
 
-/// Reads the table of each neighbour that answers, but has long sent no heartbeat. It has other
-/// neighbours, which this node does not know. If all of them are behind it, no other host gets its
-/// news, or sees that its table differs.
+/// Pulls the table of each neighbour that answers probes, but has long sent no heartbeat.
+///
+/// Such a neighbour watches other members, which this node does not know. If all neighbours of
+/// `web1` are its own containers, no other host gets its news, or sees that its table differs.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
-    if !net.cx.me.beat().is_multiple_of(PULL_BEATS) {
+    if !net.cx.me.beat().is_multiple_of(BEATS_BETWEEN_PULLS) {
         return;
     }
     let is_one_sided = |neighbour: &&Member| {
         let Some(watch) = neighbour.active_watch() else { return false };
         let last = watch.last_heartbeat().unwrap_or(Timestamp::ORIGIN).max(watch.signs.since());
-        let has_stopped = net.cx.since(last) > neighbour.interval.get() * HEARTBEATS_MISSED;
+        let has_stopped =
+            net.cx.since(last) > neighbour.interval.get() * MISSED_HEARTBEATS_UNTIL_PULL;
         has_stopped && neighbour.is_established() && !watch.is_unanswered()
     };
     let found = members.neighbours().filter(is_one_sided).map(|neighbour| neighbour.id).collect();
     let before = std::mem::replace(&mut members.one_sided, found);
-    // After any lapse, an answer can come a moment before the next heartbeat.
+    // After any short outage, an answer can come a moment before the next heartbeat. So only a
+    // neighbour that was found twice in a row is pulled.
     for id in members.one_sided.intersection(&before) {
         sync::pull(*id, net);
     }
@@ -148,8 +159,8 @@ pub(super) fn is_out_of_reach(addr: SocketAddr, table: &Table, net: &Transport) 
     storm::stays_silent(addr, table, net) || table.is_established_at(addr)
 }
 
-/// Returns whether `id` rests on one source here, or did so before this node's start.
-pub(super) fn is_known_as_such(id: NodeId, members: &Membership) -> bool {
+/// Returns whether `id` is a single-source member here, or was one before this node's start.
+pub(super) fn is_or_was_single_source(id: NodeId, members: &Membership) -> bool {
     match members.get(id) {
         Some(member) => member.is_single_source(),
         None => members.expected.get(id).is_some_and(|saved| saved.is_single_source),
@@ -164,11 +175,13 @@ fn is_insisted_on(id: NodeId, source: NodeId, members: &Membership, net: &Transp
     members.get(id).is_none() && members.sources.place(id, source, then).is_some_and(is_silent)
 }
 
-/// Members that are gone keep their room, or a liar could fill the table with those. One that has
-/// left or expired counts on no side, so it gives way to one that does.
+/// Returns whether the `reported` member fits within [`SINGLE_SOURCE_MEMBERS_MAX`].
+///
+/// Members that are down stay within the limit, or a liar could fill the table with those. A member
+/// that has left or expired counts on no side, so it gives way to one that does count.
 fn has_room(reported: &Presence, table: &Table) -> bool {
     let counts = !matches!(reported.wire_state, WireState::Left { .. }) && !reported.has_expired;
-    marked(table).count() < BELIEVED_MAX || counts && marked(table).any(is_uncounted)
+    marked(table).count() < SINGLE_SOURCE_MEMBERS_MAX || counts && marked(table).any(is_uncounted)
 }
 
 fn marked(table: &Table) -> impl Iterator<Item = &Member> {

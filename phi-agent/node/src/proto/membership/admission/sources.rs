@@ -1,7 +1,8 @@
-//! Who reported a process that this node has not met.
+//! Remembers the first report of each process, until a second source or a handshake confirms it.
 //!
-//! One member could have invented it. If a second one says the same, it is there, even if this node
-//! cannot reach it. The two need not agree on its address: NAT may give it a port for each of them.
+//! `web2` reports a `db7` that `web1` cannot reach. `web2` could have invented it, so `web1` only
+//! keeps the report here. If `web3` reports the same process, `db7` exists. The two need not agree
+//! on its address, because NAT may give `db7` another port for each of them.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -15,26 +16,27 @@ use crate::proto::context::Context;
 use crate::proto::timing;
 use crate::wire::{Presence, Span, WireState};
 
-/// The most processes at a time.
-const REPORTED_MAX: usize = MembersMax::MAX;
+/// The most reports that wait for a second source. The largest table fits, and a flood of invented
+/// members cannot use more memory than that.
+const REPORTS_MAX: usize = MembersMax::MAX;
 
 /// How long a report waits for its second source. The largest table takes five minutes to send.
-const KEPT_FOR: Duration = Duration::from_mins(10);
+const REPORT_KEPT_FOR: Duration = Duration::from_mins(10);
 
 /// The first source of each process.
 #[derive(Debug, Default)]
 pub(crate) struct Sources {
-    by_subject: BTreeMap<NodeId, Word>,
+    by_subject: BTreeMap<NodeId, FirstReport>,
 }
 
-/// What one member says about a process.
+/// What one member has reported about a process.
 #[derive(Clone, Debug)]
-struct Word {
+struct FirstReport {
     presence: Box<Presence>,
     source: NodeId,
-    /// When it first said so, …
+    /// When the source first reported it.
     since: Timestamp,
-    /// … and when last.
+    /// When the source last reported it.
     repeated: Timestamp,
 }
 
@@ -43,9 +45,9 @@ struct Word {
 pub(crate) enum Support {
     /// No member has reported this process before.
     First,
-    /// The same member has.
+    /// Only the same member has reported it before.
     Repeated,
-    /// The member `first` has.
+    /// Another member, `first`, has reported it before.
     Second { first: NodeId, agreement: Agreement },
 }
 
@@ -54,14 +56,14 @@ pub(crate) enum Support {
 pub(crate) enum Agreement {
     /// The member and its process.
     Identity,
-    /// These, and the address.
+    /// The member, its process and its address.
     Address,
     /// All details.
     Full,
 }
 
 impl Sources {
-    /// Records what `source` says.
+    /// Records the report of `source`. Returns what it adds to the earlier reports.
     pub(crate) fn confirm(
         &mut self,
         presence: &Presence,
@@ -88,16 +90,16 @@ impl Sources {
             Some(reported) if reported.presence.addr == addr => (Support::Repeated, reported.since),
             Some(_) | None => (Support::First, now),
         };
-        // What is true will be told again.
-        if self.by_subject.len() >= REPORTED_MAX {
+        // Dropping all reports is safe, because the true ones will be repeated.
+        if self.by_subject.len() >= REPORTS_MAX {
             self.by_subject.clear();
         }
-        self.by_subject.insert(id, Word { presence, source, since, repeated: now });
+        self.by_subject.insert(id, FirstReport { presence, source, since, repeated: now });
         support
     }
 
-    /// Returns where the process of `id` is that `source` alone has reported since `then`, or for
-    /// longer.
+    /// Returns the reported address of `id`, if `source` alone has been reporting that member since
+    /// `then`, or for longer.
     pub(crate) fn place(&self, id: NodeId, source: NodeId, then: Timestamp) -> Option<SocketAddr> {
         let reported = self.by_subject.get(&id).filter(|reported| reported.source == source);
         reported.filter(|reported| reported.since <= then).map(|reported| reported.presence.addr)
@@ -117,14 +119,14 @@ impl Sources {
 
     /// Drops the reports that no member has repeated for long.
     pub(crate) fn expire(&mut self, now: Timestamp) {
-        self.by_subject.retain(|_, reported| now < reported.repeated + KEPT_FOR);
+        self.by_subject.retain(|_, reported| now < reported.repeated + REPORT_KEPT_FOR);
     }
 
     pub(crate) fn len(&self) -> usize {
         self.by_subject.len()
     }
 
-    /// Forgets who reported `id`, because this node has met it.
+    /// Forgets who reported `id`, because that member has completed a handshake with this node.
     pub(crate) fn forget(&mut self, id: NodeId) {
         self.by_subject.remove(&id);
     }

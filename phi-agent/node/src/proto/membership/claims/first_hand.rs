@@ -1,11 +1,15 @@
-//! What this node has heard of a member itself. It weighs more than what others say.
+//! Says what this node has heard of a member itself, which weighs more than any report.
+//!
+//! If `web2` says that `db1` has restarted, while `web1` still gets the heartbeats of the old
+//! process, then `web2` is wrong or lies. The rules for reports ask the questions below before they
+//! believe anything.
 
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
 use crate::proto::table::{Member, Table};
 
-/// Returns whether this node watches `id` and heard it within its patience.
+/// Returns whether this node watches `id`, and has heard it within the silence timeout.
 pub(crate) fn hears(id: NodeId, table: &Table, cx: &Context) -> bool {
     table.watch(id).is_some_and(|watch| {
         let patience = cx.patience(watch).length;
@@ -13,7 +17,7 @@ pub(crate) fn hears(id: NodeId, table: &Table, cx: &Context) -> bool {
     })
 }
 
-/// Returns whether this node watches `id` and has not heard it for longer than its patience.
+/// Returns whether this node watches `id`, and has not heard it for the silence timeout.
 pub(crate) fn misses(id: NodeId, table: &Table, cx: &Context) -> bool {
     table.watch(id).is_some_and(|watch| {
         let patience = cx.patience(watch).length;
@@ -22,8 +26,8 @@ pub(crate) fn misses(id: NodeId, table: &Table, cx: &Context) -> bool {
     })
 }
 
-/// Returns whether `member` has been silent for longer than the usual patience. Stalls of this node
-/// get no credit: if others say that the member is gone, it may have died during such a stall.
+/// Returns whether `member` has been silent for the configured silence timeout. Stalls of this node
+/// do not extend it: if others say that the member is gone, it may have died during such a stall.
 pub(crate) fn has_fallen_silent(member: &Member, cx: &Context) -> bool {
     member.active_watch().is_some_and(|watch| {
         let patience = cx.me.config().detection.patience(watch.interval);
@@ -31,7 +35,7 @@ pub(crate) fn has_fallen_silent(member: &Member, cx: &Context) -> bool {
     })
 }
 
-/// Returns whether `id` was gone or silent until just now. What it says may be about the past.
+/// Returns whether `id` was gone or silent until just now. Its reports may then be out of date.
 pub(crate) fn is_back(id: NodeId, table: &Table, cx: &Context) -> bool {
     cx.has(Safeguard::ReturnedAbstain) && table.is_back(id, cx.now)
 }

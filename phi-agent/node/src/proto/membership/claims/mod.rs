@@ -1,7 +1,12 @@
-//! What others say about a member's state: believed, checked, or passed on to the member.
+//! Decides what to do when another member reports a change of state.
 //!
-//! No verdict of others is believed at once: [`verify`] asks the member first. If the verdict may
-//! come from the other side of a partition, it spreads as a *notice*, which the member refutes.
+//! `web2` says that `db1` is down. The report may be old, forged, or from the other side of a
+//! partition. So `web1` never believes it at once: [`verify`] asks `db1` first. If the verdict may
+//! come from the other side of a partition, `web1` passes it on only as a *notice*, which `db1`
+//! refutes if it is alive.
+//!
+//! [`refute`] answers claims about this node itself, and [`first_hand`] says what this node has
+//! heard of a member directly.
 
 pub(crate) mod first_hand;
 pub(crate) mod refute;
@@ -83,7 +88,8 @@ pub(crate) fn on_found(
         members.apply(id, claim, Some(source), net);
         return Ok(());
     }
-    // Otherwise a liar could invent a member that is down, and then revive it.
+    // A member that is not known to exist needs two sources. With one, a liar could invent a member
+    // that is down, and then revive it.
     let agreed = members.get_mut(id).and_then(|mut member| member.record_claim(claim, source));
     if let Some(agreed) = agreed.filter(|agreed| agreed.incarnation > known.incarnation) {
         members.apply(id, agreed, Some(source), net);
@@ -91,8 +97,8 @@ pub(crate) fn on_found(
     Ok(())
 }
 
-/// Others know a higher incarnation of a member that this node hears. It will say so itself, but it
-/// has answered an older claim with that.
+/// Handles the report that a member which this node hears is up in a higher incarnation. This node
+/// waits until the member says so itself. But the report ends the check of an older verdict.
 fn on_refutation_of_heard(
     id: NodeId,
     known: State,
@@ -107,11 +113,11 @@ fn on_refutation_of_heard(
         verify::end(&mut member, &mut net.cx);
     }
     if claim.incarnation > known.incarnation {
-        refute::tell_of_later(id, claim.incarnation, members, net);
+        refute::send_later_incarnation(id, claim.incarnation, members, net);
     }
 }
 
-/// Returns how much a fresh verdict of `source` is worth.
+/// Returns how far a fresh verdict can be trusted, judged by the member `source` that sent it.
 pub(super) fn urgency(source: NodeId, table: &Table, cx: &Context) -> Urgency {
     if !cx.has(Safeguard::Notices) {
         return Urgency::Verdict;
@@ -143,7 +149,8 @@ pub(crate) fn on_verdict(
         return Err(DropReason::Stale);
     }
     // However old the verdict is, this node's own watch says that it still holds.
-    let is_silent = members.get(id).is_some_and(|it| first_hand::has_fallen_silent(it, &net.cx));
+    let is_silent =
+        members.get(id).is_some_and(|member| first_hand::has_fallen_silent(member, &net.cx));
     let urgency = if is_silent { urgency.max(Urgency::Recent) } else { urgency };
     let is_new = verify::check(id, claim, urgency, members, net);
     match (urgency, is_new) {
@@ -156,10 +163,11 @@ pub(crate) fn on_verdict(
     Ok(())
 }
 
-/// Others believe that this node is gone: it says that it is not, and accuses no member for a
-/// while.
+/// Handles the news that others believe that this node is gone. The node refutes that, and accuses
+/// no member for a while.
 fn on_own_notice(incarnation: Incarnation, source: NodeId, table: &Table, net: &mut Transport) {
-    // After a partition, the members of the majority get notices too. But those are heard.
+    // After a partition, the members of the majority get notices too. But their neighbours hear
+    // them, so only a node that is not heard was really dropped by the cluster.
     if table.is_mute(net.cx.now) {
         net.cx.health.dismissed_at = Some(net.cx.now);
     }
@@ -183,7 +191,7 @@ pub(crate) fn on_old_message(
     // Most likely its refutation has overtaken the message. A notice would draw the next
     // refutation, which overtakes more messages, for as long as the network is slow.
     members.on_return(id, &net.cx);
-    refute::tell_of_later(id, known, members, net);
+    refute::send_later_incarnation(id, known, members, net);
 }
 
 /// Tells a member that others believe that it is gone. It does so no more often than `spacing`.

@@ -1,4 +1,8 @@
-//! Claims about this node itself: contradicted with a higher incarnation, at once, to all.
+//! Contradicts false claims about this node itself.
+//!
+//! After a pause, `db1` learns that the others have declared it down. Within one incarnation,
+//! *down* overrules *up*, so saying "I am up" would change nothing. `db1` therefore takes a higher
+//! incarnation, and spreads that to all members at once.
 
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::context::Answer;
@@ -48,7 +52,7 @@ pub(crate) fn announce_start(start: u64, net: &mut Transport) {
 
 /// Tells `id`, which this node hears, that others know a later incarnation of it. Only `id` itself
 /// can say whether that is true.
-pub(crate) fn tell_of_later(
+pub(crate) fn send_later_incarnation(
     id: NodeId,
     incarnation: Incarnation,
     table: &Table,

@@ -1,5 +1,9 @@
-//! One rule for all that others say against a member: this node asks the member itself, and
-//! believes them only if no answer comes.
+//! Checks the verdicts of other members before this node adopts them.
+//!
+//! `lb1` hears by gossip that `db1` is down. If `lb1` simply believed that, one false verdict would
+//! spread to all members. So `lb1` asks `db1` itself, and adopts the verdict only if no answer
+//! comes. The less `lb1` trusts the verdict, the more chances `db1` gets (η is the heartbeat
+//! interval):
 //!
 //! | the verdict | questions | wait for each, at least |
 //! |---|---|---|
@@ -7,9 +11,10 @@
 //! | is fresh from another member, or about one that fell silent | one, after a wait | 0.5 η |
 //! | may be old | four, after a wait | 0.5 η |
 //!
-//! The wait grows with the round trip and with this node's backlog. The first wait lets the
-//! member's refutation arrive, and goes on while those of others do. When a partition heals, all
-//! members would otherwise ask all others at once.
+//! The wait grows with the round trip and with this node's backlog. The wait before the first
+//! question lets the member's refutation arrive. For a verdict that may be old, that wait goes on
+//! while refutations of other members keep arriving. Without it, all members would ask all others
+//! at once when a partition heals.
 
 use std::time::Duration;
 
@@ -27,11 +32,13 @@ use crate::proto::timing;
 use crate::proto::wait::{Step, Wait, WaitReason};
 use crate::proto::watch::PROBES_MIN;
 
-/// The shortest wait after a verdict of this side. Each hop of true news takes as long.
-const WORD_WAIT: Duration = Duration::from_millis(20);
+/// The shortest wait for an answer after a fresh, trusted verdict. Each member waits so long before
+/// it passes a true verdict on, so a longer wait would slow down each hop of the news.
+const TRUSTED_VERDICT_WAIT_MIN: Duration = Duration::from_millis(20);
 
-/// The random members that also ask, once a question is unanswered or other links are broken.
-const HELPERS: usize = 2;
+/// The random members that are asked to probe the member too, in case only the direct link to it is
+/// broken. They are used after an unanswered question, or if other links are broken.
+const RANDOM_HELPERS: usize = 2;
 
 /// Begins to check whether `id` is in the state `claim`. Returns whether no claim was open.
 ///
@@ -61,7 +68,7 @@ pub(crate) fn check(
     before.is_none()
 }
 
-/// Asks `id` again, or believes the others.
+/// Handles the timer of a check: asks `id` again, or adopts the verdict.
 pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let refuted_at = members.refuted_at();
     let Some(mut member) = members.get_mut(id) else { return };
@@ -97,7 +104,8 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
         members.apply(id, claim.state, None, net);
     } else if net.cx.health.is_heard_since(claim.since) {
         // Another member has answered meanwhile, so this node is not the one that is cut off.
-        // All others have had the notice. As a verdict, it would get a much shorter wait there.
+        // All other members have had the notice, and are checking it. If this node spread it as a
+        // verdict, they would cut their waits short.
         members.apply_quietly(id, claim.state, net);
     }
 }
@@ -127,7 +135,7 @@ fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let has_broken_links = net.bridge(members).is_some();
     // A node that does not watch the member cannot know that only its own link is broken.
     let may_be_link = claim.asked > 1 || claim.urgency == Urgency::Old && has_broken_links;
-    let random = if may_be_link { HELPERS } else { 0 };
+    let random = if may_be_link { RANDOM_HELPERS } else { 0 };
     // This may be the last question.
     let help = Help { observers: 0, random, is_retry: has_broken_links };
     for helper in helpers::choose(id, help, |_| true, members, net) {
@@ -140,16 +148,16 @@ fn set_timer(member: &Member, wait: Wait, cx: &mut Context) {
     cx.waits.set(member, wait, cx.now);
 }
 
-/// Returns how long `member` can still answer.
+/// Returns until when this node waits for the answer of `member`, and why.
 fn wait(member: &Member, claim: UnconfirmedClaim, net: &Transport) -> Wait {
     let is_restarting = net.successors.holds(&member.id, net.cx.now);
     let least = match claim.urgency {
-        Urgency::Verdict if !is_restarting => WORD_WAIT,
+        Urgency::Verdict if !is_restarting => TRUSTED_VERDICT_WAIT_MIN,
         Urgency::Verdict | Urgency::Recent | Urgency::Old => {
             timing::CHALLENGE.of(net.cx.me.interval())
         }
     };
-    // An accuser has already given the member its whole patience, and only asks one last time.
+    // An accuser has already waited for the whole silence timeout, and only asks one last time.
     let is_accuser = member.active_watch().is_some_and(|watch| watch.accusing.is_some());
     let most = if is_accuser { timing::CHALLENGE.of(net.cx.me.interval()) } else { Duration::MAX };
     let length = net.answer_wait(member.active_watch()).min(most).max(least);
@@ -191,7 +199,7 @@ pub(crate) fn on_answer(member: &mut MemberMut<'_>, asked: Timestamp, cx: &mut C
     }
 }
 
-/// Forgets what others say about a member.
+/// Ends the check of a verdict, because `member` has shown that it is alive.
 pub(crate) fn end(member: &mut MemberMut<'_>, cx: &mut Context) {
     log!(debug, name = %member.name, "Member has answered what others said about it");
     member.drop_claim();
@@ -241,7 +249,7 @@ mod tests {
             if is_refused {
                 on_refusal(id(1), &mut members, &mut net);
             }
-            net.cx.now = NOW + WORD_WAIT;
+            net.cx.now = NOW + TRUSTED_VERDICT_WAIT_MIN;
             on_due(id(1), &mut members, &mut net);
             assert_eq!(members.get(id(1)).expect("known").has_agent_ended(), is_refused);
         }

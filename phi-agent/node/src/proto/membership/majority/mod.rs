@@ -1,8 +1,12 @@
-//! Does this node hold a majority of the members? People ask before they promote a replica.
+//! Decides whether this node holds a majority of the members.
 //!
-//! It does if its table lists more than half of the known members as up, and it has a recent
-//! [proof](tally::proof) that so many have answered. The table ends a majority early, and
-//! the proof ends it for certain. The [poll](tally::poll) decides who asks for the answers.
+//! In a partition, `db1` and `db2` each report the other as down. At most one of them may act on
+//! that, for example by promoting a replica. So each must know whether it is on the larger side.
+//!
+//! A node holds the majority if its table lists more than half of the known members as up, and it
+//! has a recent [proof](tally::proof) that so many have answered. The table usually ends a majority
+//! first, but verdicts can be delayed. The proof ends it for certain. The [poll](tally::poll)
+//! decides who asks for the answers.
 
 pub(super) mod quorum;
 pub(super) mod tally;
@@ -32,14 +36,14 @@ pub(crate) fn count(members: &Membership, cx: &Context) -> Majority {
     if proofs.is_proved(terms) || !needs_proof(terms, cx) {
         return listed;
     }
-    // The table may be old. So only members count that have answered, and without a proof they are
-    // no majority.
+    // The table may be out of date. So only members count that have answered, and without a proof
+    // the count stays below a majority.
     let answered = (1 + proofs.answer_count()).min(terms.needed());
     Majority { present: listed.present.min(answered), ..listed }
 }
 
-/// Returns whether this node may judge others, or forget them. The [`count`] outlasts a short
-/// cut-off, because the proof still holds. What this node knows of the others does not.
+/// Returns whether this node may judge other members, or forget them. The [`count`] outlasts a
+/// short cut-off, because the proof still holds. But the table may be out of date during one.
 pub(crate) fn may_judge(members: &Membership, cx: &Context) -> bool {
     cx.health.is_connected_since(cx.now) && count(members, cx).is_held()
 }
@@ -67,7 +71,7 @@ pub(crate) fn proved_since_at(
     }
 }
 
-/// Records that a program waits for such a proof.
+/// Records that a program waits for a proof that rests only on questions from `date` on.
 pub(crate) fn ask_for_proof(date: Timestamp, members: &mut Membership, cx: &mut Context) {
     if members.tally.poll.await_proof(date) {
         cx.timers.set(Timer::Majority, date.max(cx.now));
@@ -80,7 +84,7 @@ pub(crate) const fn is_collecting(members: &Membership) -> bool {
     members.tally.poll.is_collecting()
 }
 
-/// Returns what the table says.
+/// Returns the count by the table alone, without regard to the proof.
 fn listed(members: &Membership, cx: &Context) -> Majority {
     // A node that is cut off accuses no member, so its table still shows them all as up.
     let others = if cx.now < alone_from(cx) { members.count(Liveness::Up) } else { 0 };
@@ -96,9 +100,10 @@ fn alone_from(cx: &Context) -> Timestamp {
     cx.health.alone_from(config.detection.patience(config.identity.interval))
 }
 
+/// Returns the number of members that a majority is measured against, this node included.
 fn known(members: &Membership) -> usize {
-    // A node that starts while it is cut off has met few members, but it knows that there were
-    // more.
+    // A node that starts while it is cut off has few members in its table, but it knows that there
+    // were more.
     1 + members.counted() + members.unlisted()
 }
 
@@ -111,6 +116,7 @@ const fn needs_proof(terms: Terms, cx: &Context) -> bool {
     terms.needed() > 0 && cx.has(Safeguard::RollCall)
 }
 
+/// Returns the size of the cluster and the times that proofs are judged by now.
 fn terms(members: &Membership, cx: &Context) -> Terms {
     let config = cx.me.config();
     let interval = members.tally.echo_interval.unwrap_or(config.identity.interval);
@@ -155,7 +161,7 @@ pub(crate) fn on_vouch(
 }
 
 /// Returns the newest proof, for the answer to a question of `id` that has `arrived` then. Returns
-/// `None` if this node has not met `id`.
+/// `None` if `id` has not completed a handshake with this node.
 pub(crate) fn share(
     id: NodeId,
     arrived: Timestamp,
@@ -264,6 +270,7 @@ fn poll<'a>(terms: Terms, members: &'a mut Membership, cx: &Context) -> (&'a mut
     (poll, Facts { goal, proofs, terms, table })
 }
 
+/// Returns what the poll should ask the other members for.
 fn goal(members: &Membership, cx: &Context) -> Goal {
     let listed = listed(members, cx);
     let is_alone = listed.present == 1 || !cx.health.is_connected_since(cx.now);

@@ -1,4 +1,9 @@
-//! Since when this node holds a majority.
+//! Remembers since when this node has held the majority without a break.
+//!
+//! `web1` may drop a dead `db3` only if its majority has lasted for a while, and it must emit an
+//! event when it gains or loses the majority. A single count shows neither, so this keeps the
+//! result of the last one. The quorum of observers for a verdict is another matter, in
+//! `table::votes`.
 
 use phi_core::Timestamp;
 

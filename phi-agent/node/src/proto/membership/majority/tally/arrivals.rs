@@ -1,16 +1,22 @@
-//! When the recent proofs have arrived. The date of a proof says only when its questions were sent.
+//! Remembers when the recent proofs have arrived.
+//!
+//! `web1` calls the services of a dead `db1` failed only if the verdict still stands some time
+//! after a newer proof has arrived. If a partition has just healed, the witnesses need that time to
+//! withdraw their results. The date of a proof says only when its questions were sent, so the
+//! arrival is recorded here.
 
 use std::collections::VecDeque;
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// An older proof counts as if it had always been there. So no verdict waits longer than this, even
-/// for a host with a longer interval.
-const KEPT_FOR: Duration = Duration::from_mins(1);
+/// How long the time of an arrival is kept. An older proof counts as if it had always been there.
+/// So no verdict waits longer than this, even for a host with a longer interval.
+const ARRIVAL_KEPT_FOR: Duration = Duration::from_mins(1);
 
-/// Proofs that come closer together share an entry. A node that collects gets one with each answer.
-const RESOLUTION: Duration = Duration::from_millis(20);
+/// Proofs that arrive closer together than this share an entry, which bounds the list. A node that
+/// collects gets a new proof with each answer.
+const ARRIVAL_RESOLUTION: Duration = Duration::from_millis(20);
 
 #[derive(Debug, Default)]
 pub(crate) struct Arrivals {
@@ -32,22 +38,25 @@ impl Arrivals {
             return;
         }
         // Dropping an entry is safe: its proof then seems to have arrived with the next one.
-        if self.recent.iter().nth_back(1).is_some_and(|before| now < before.at + RESOLUTION) {
+        if self.recent.iter().nth_back(1).is_some_and(|before| now < before.at + ARRIVAL_RESOLUTION)
+        {
             self.recent.pop_back();
         }
         self.recent.push_back(Arrival { at: now, since });
-        while self.recent.get(1).is_some_and(|second| second.at + KEPT_FOR < now) {
+        while self.recent.get(1).is_some_and(|second| second.at + ARRIVAL_KEPT_FOR < now) {
             self.recent.pop_front();
         }
-        if let Some(oldest) = self.recent.front_mut().filter(|oldest| oldest.at + KEPT_FOR < now) {
+        if let Some(oldest) =
+            self.recent.front_mut().filter(|oldest| oldest.at + ARRIVAL_KEPT_FOR < now)
+        {
             oldest.at = Timestamp::ORIGIN;
         }
     }
 
     /// Returns a time by which a proof had arrived that rests only on questions from `date` on.
     pub(crate) fn first_since(&self, date: Timestamp) -> Option<Timestamp> {
-        let place = self.recent.partition_point(|arrival| arrival.since < date);
-        self.recent.get(place).map(|arrival| arrival.at)
+        let index = self.recent.partition_point(|arrival| arrival.since < date);
+        self.recent.get(index).map(|arrival| arrival.at)
     }
 }
 

@@ -1,8 +1,11 @@
-//! The line of members that collect proofs for all, and the age of its proof at which a node acts.
+//! Fixes the order in which members take over collecting the proof of the majority.
 //!
-//! The 16 lowest ids that are up stand in line, whether they answer or not.
+//! In a large cluster, one member, say `db1`, collects the proof for all. If `db1` dies, the others
+//! must not all start probing at once. So the 16 members with the lowest ids that are up stand in
+//! *line*, whether they answer or not. The further back a node stands, the older it lets its proof
+//! get before it acts:
 //!
-//! | place in line | picks a proof up | collects answers | probes in an interval |
+//! | position in line | picks a proof up | collects answers | probes in an interval |
 //! |---|---|---|---|
 //! | first | | at 3 intervals | as many as it needs |
 //! | second | at 4 | at 5 | the same |
@@ -19,8 +22,9 @@ use crate::proto::context::Context;
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 
-/// Ids are random, so one split into halves in 65,536 leaves a given half without any of these.
-pub(super) const LENGTH: SizeLimit = SizeLimit { usual: 16, shrunk: 8 };
+/// The members in line. Each side of a partition needs one of them to collect its proof. Ids are
+/// random, so only one split into halves in 65,536 leaves a given half without any.
+pub(super) const MEMBERS_IN_LINE: SizeLimit = SizeLimit { usual: 16, shrunk: 8 };
 
 /// The ages of its proof at which a node acts.
 #[derive(Clone, Copy, Debug)]
@@ -32,13 +36,13 @@ pub(super) struct Ages {
 }
 
 impl Ages {
-    /// `turn` is the node's place in line, if it takes a turn.
+    /// `turn` is the node's position in line, if it takes a turn.
     pub(super) fn of(turn: Option<usize>, interval: Duration) -> Self {
         let step = interval / 4;
         match turn {
             Some(0) => Self { pick_up: 3 * interval, collect: 3 * interval },
-            Some(place) => {
-                let later = step * u32::try_from(place - 1).unwrap_or_default();
+            Some(position) => {
+                let later = step * u32::try_from(position - 1).unwrap_or_default();
                 Self { pick_up: 4 * interval + later, collect: 5 * interval + later }
             }
             // The proof of the first needs up to four intervals to reach 1,000 members.
@@ -49,7 +53,7 @@ impl Ages {
 
 /// Returns the members ahead of this node, the first one first, or `None` if it is not in line.
 pub(super) fn ahead<'a>(table: &'a Table, cx: &Context) -> Option<Vec<&'a Member>> {
-    let length = cx.limit(LENGTH);
+    let length = cx.limit(MEMBERS_IN_LINE);
     let lower = table.iter().take_while(|member| member.id < cx.me.id());
     let ahead: Vec<&Member> = lower.filter(|member| is_source(member, cx)).take(length).collect();
     (ahead.len() < length).then_some(ahead)

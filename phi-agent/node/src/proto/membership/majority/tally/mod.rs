@@ -1,4 +1,15 @@
-//! What this node has collected towards its majority: the [`proof`], and the [`poll`] for it.
+//! Keeps all that this node has collected towards its majority in step with the table.
+//!
+//! When `db1` goes down or is forgotten, `web1` must drop its answer, stop waiting for it, and
+//! perhaps choose another spare. [`Tally`] passes each such change to these parts:
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`proof`] | the answers, and the newest proof that most members are on this side |
+//! | [`poll`] | the questions that this node has sent, and those that are due |
+//! | [`line`](mod@line) | the order in which members take over collecting the proof for all |
+//! | [`spares`] | the members that can pass a proof on if the neighbours cannot |
+//! | [`arrivals`] | when the recent proofs have arrived |
 
 mod arrivals;
 mod line;

@@ -1,9 +1,15 @@
-//! Whom a node asks for a proof. A mistake here can cost a majority, but cannot give one.
+//! Decides which members this node asks for a proof of its majority, and when.
 //!
-//! Up to nine members need only their heartbeats. In a larger cluster, the first in
-//! [line](mod@line) renews the proof, which travels with the heartbeats. If its proof gets old, a
-//! node first tries to pick up a newer one, and then collects answers. Only a node with a turn may
-//! ask many. A node asks sooner while a program waits for a newer proof.
+//! Among 1,000 members, `web1` needs recent answers from 500. If each member collected those
+//! itself, the probes would overload the cluster. So the first member in [line](mod@line) collects
+//! them, and its proof travels to all others with the heartbeats. Up to nine members need only
+//! their heartbeats.
+//!
+//! If the proof of `web1` gets old, `web1` first tries to *pick up* a newer one from a few members,
+//! and then *collects* answers itself. Only a node with a *turn*, which means a position in line,
+//! may ask many members. A node asks sooner while a program waits for a newer proof.
+//!
+//! A mistake here can cost a majority, but cannot give one.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -23,38 +29,44 @@ use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing::{self, Permille};
 
-/// The most questions in one beat, …
-const QUESTIONS_MAX: SizeLimit = SizeLimit { usual: 8, shrunk: 4 };
-/// … and for a node that cannot count on picking a proof up. The probes of a turn do not count.
-const MORE_QUESTIONS_MAX: SizeLimit = SizeLimit { usual: 64, shrunk: 16 };
+/// The most questions in one beat. A late proof makes all members ask at once, often because the
+/// cluster is overloaded, so each may add only a little work.
+const QUESTIONS_PER_BEAT: SizeLimit = SizeLimit { usual: 8, shrunk: 4 };
+/// The most questions in one beat for a node that cannot count on picking a proof up: it is in
+/// line, lists no majority, or has a program waiting. The probes of a turn do not count.
+const QUESTIONS_PER_BEAT_RAISED: SizeLimit = SizeLimit { usual: 64, shrunk: 16 };
 
-/// A node whose turn it is sends so many probes at once, …
-const BATCH: SizeLimit = SizeLimit { usual: 64, shrunk: 6 };
-/// … and then reads its socket for this time, so that the answers do not fill it.
+/// The probes that a node sends at once. The answers to many more could fill its socket.
+const PROBES_PER_BATCH: SizeLimit = SizeLimit { usual: 64, shrunk: 6 };
+/// The time between two batches, in which the node reads the answers from its socket.
 const BATCH_SPACING: Duration = Duration::from_millis(10);
 
-/// Before its turn, a node probes so many members just ahead of it.
-const AHEAD_PROBED: usize = 3;
+/// The members just ahead in line that a node probes before its turn. If one of them has a newer
+/// proof, the node need not collect its own.
+const MEMBERS_AHEAD_PROBED: usize = 3;
 
-/// An older answer would make a proof that expires too soon.
+/// The oldest answer that is used for a new proof, in intervals. An older answer would make a proof
+/// that expires too soon.
 const ANSWER_AGE_MAX: Permille = Permille::new(8_500);
 
-/// A member is silent after so many unanswered questions.
-const UNANSWERED_MAX: u32 = 3;
+/// The unanswered questions after which a member counts as silent. It is then asked last and
+/// through helpers, so that the questions go to members that can answer.
+const UNANSWERED_UNTIL_SILENT: u32 = 3;
 
-/// The silent members that are asked in one pass, unless a hub is known to reach them.
-const SILENT_ASKED: usize = 4;
+/// The silent members that are asked in one pass, unless a preferred helper is known to reach them.
+/// They are probably dead, and each costs several datagrams.
+const SILENT_MEMBERS_PER_PASS: usize = 4;
 
-/// The random helpers that are asked about each of them.
-const HELPERS: usize = 2;
+/// The random helpers that probe each of those members, in case only the direct link is broken.
+const HELPERS_PER_SILENT_MEMBER: usize = 2;
 
 /// What a node asks for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Goal {
     Nothing,
-    /// Its table lists a majority.
+    /// The table lists a majority, which needs a proof.
     Proof,
-    /// Its table lists none. Each member that is up must answer once, to count as present.
+    /// The table lists no majority. Each member that is up must answer once, to count as present.
     Headcount,
 }
 
@@ -70,7 +82,7 @@ pub(crate) struct Facts<'a> {
 /// The questions of this node.
 #[derive(Debug, Default)]
 pub(crate) struct Poll {
-    /// This node's place in line, unless it cannot reach a majority without helpers.
+    /// This node's position in line, unless it cannot reach a majority without helpers.
     turn: Option<usize>,
     /// The members that it has asked within the last lease.
     asked: BTreeMap<NodeId, Asked>,
@@ -80,11 +92,11 @@ pub(crate) struct Poll {
     queue: VecDeque<NodeId>,
     /// When the next pass or batch may go out.
     next_at: Timestamp,
-    /// When this beat began, …
+    /// When this beat began.
     beat_at: Timestamp,
-    /// … how many questions the node may ask in it, …
+    /// How many questions the node may ask in this beat.
     budget: usize,
-    /// … and how many it has asked.
+    /// How many questions it has asked in this beat.
     spent: usize,
     /// How many members were up after the last input.
     up_count: usize,
@@ -142,7 +154,7 @@ impl Poll {
         self.spent = 0;
         // Probes skip silent members, so nothing else would show that a link is back.
         self.asked.retain(|_, asked| net.cx.now < asked.last + facts.terms.lease);
-        self.find_place(facts, net);
+        self.update_turn_and_budget(facts, net);
     }
 
     /// Returns when to [`proceed`](Self::proceed).
@@ -179,7 +191,7 @@ impl Poll {
         } else if self.queue.is_empty() {
             self.pass(facts, net);
         }
-        let batch = net.cx.limit(BATCH).min(self.queue.len());
+        let batch = net.cx.limit(PROBES_PER_BATCH).min(self.queue.len());
         for id in self.queue.drain(..batch).collect::<Vec<_>>() {
             self.probe(id, table, net);
         }
@@ -188,9 +200,11 @@ impl Poll {
         self.next_at = terms.now + wait;
     }
 
+    /// Sends or queues one round of questions: it tries to pick a proof up, and collects if that is
+    /// due.
     fn pass(&mut self, facts: Facts<'_>, net: &mut Transport) {
         let Facts { goal, proofs, terms, table } = facts;
-        self.find_place(facts, net);
+        self.update_turn_and_budget(facts, net);
         if goal == Goal::Headcount {
             return self.collect(table.count(Liveness::Up), Timestamp::ORIGIN, facts, net);
         }
@@ -207,19 +221,24 @@ impl Poll {
     }
 
     /// Works out this node's turn and its budget.
-    fn find_place(&mut self, Facts { goal, proofs, terms, table }: Facts<'_>, net: &Transport) {
-        let place = line::ahead(table, &net.cx).map(|ahead| ahead.len());
+    fn update_turn_and_budget(
+        &mut self,
+        Facts { goal, proofs, terms, table }: Facts<'_>,
+        net: &Transport,
+    ) {
+        let position = line::ahead(table, &net.cx).map(|ahead| ahead.len());
         let reached = up(table).filter(|member| !self.is_silent(member)).take(terms.needed());
-        self.turn = place.filter(|_| goal == Goal::Proof && reached.count() == terms.needed());
+        self.turn = position.filter(|_| goal == Goal::Proof && reached.count() == terms.needed());
         let is_awaited = self.is_awaited(proofs);
-        let may_ask_more = place.is_some() || goal == Goal::Headcount || is_awaited;
-        let usual = net.cx.limit(if may_ask_more { MORE_QUESTIONS_MAX } else { QUESTIONS_MAX });
-        // An answer is held only for a few beats, whatever the size of the cluster.
+        let may_ask_more = position.is_some() || goal == Goal::Headcount || is_awaited;
+        let usual =
+            net.cx.limit(if may_ask_more { QUESTIONS_PER_BEAT_RAISED } else { QUESTIONS_PER_BEAT });
+        // A program's request is held for only a few beats, whatever the size of the cluster.
         self.budget =
-            if is_awaited { usual.max(terms.wanted() + QUESTIONS_MAX.usual) } else { usual };
+            if is_awaited { usual.max(terms.wanted() + QUESTIONS_PER_BEAT.usual) } else { usual };
     }
 
-    /// Probes this node's hub, and a few other members that may have a newer proof.
+    /// Probes the preferred helper, and a few other members that may have a newer proof.
     fn pick_up(&mut self, facts: Facts<'_>, net: &mut Transport) {
         let Facts { terms, table, .. } = facts;
         let sources = self.sources(facts, &net.cx);
@@ -233,16 +252,20 @@ impl Poll {
         }
     }
 
-    /// Returns the members to pick a proof up from. Only the line probes the line as such: if all
-    /// members did, its answers would come so late that it would be declared deaf.
+    /// Returns the members to pick a proof up from. Only members in line prefer those in line. If
+    /// all members did, the answers of the line would come so late that it would be declared deaf.
     fn sources(&self, facts: Facts<'_>, cx: &Context) -> Vec<NodeId> {
         let answers = |member: &&Member| !self.is_silent(member);
         if self.turn.is_some() {
             let ahead = line::ahead(facts.table, cx).into_iter().flatten().rev();
-            return ahead.filter(answers).take(AHEAD_PROBED).map(|member| member.id).collect();
+            return ahead
+                .filter(answers)
+                .take(MEMBERS_AHEAD_PROBED)
+                .map(|member| member.id)
+                .collect();
         }
-        // The other half is for collecting, in case no member has a newer proof.
-        let count = (cx.limit(QUESTIONS_MAX) / 2).saturating_sub(self.spent);
+        // Half of the questions are kept for collecting, in case no member has a newer proof.
+        let count = (cx.limit(QUESTIONS_PER_BEAT) / 2).saturating_sub(self.spent);
         if count == 0 {
             return Vec::new();
         }
@@ -253,7 +276,7 @@ impl Poll {
         sources
     }
 
-    /// Asks for what is missing of `wanted` answers to questions that were sent `since` then.
+    /// Asks as many members as it takes to have `wanted` answers to questions from `since` on.
     fn collect(&mut self, wanted: usize, since: Timestamp, facts: Facts<'_>, net: &mut Transport) {
         let Facts { proofs, terms, table, .. } = facts;
         let is_retry = self.round_began.is_some();
@@ -271,14 +294,14 @@ impl Poll {
             unanswered > 0 && last > lost_before
         };
         let mut due: Vec<&Member> =
-            up(table).filter(|it| !has_answered(it) && !may_still_answer(it)).collect();
+            up(table).filter(|member| !has_answered(member) && !may_still_answer(member)).collect();
         let expected = table.count(Liveness::Up) - due.len();
         let missing = wanted.saturating_sub(expected);
         // Where questions get lost, asking only for the missing answers would take many passes.
         let count = if is_retry { 2 * missing } else { missing };
         due.sort_by_cached_key(|member| self.rank(member.id, proofs, &net.cx));
         let (silent, answering): (Vec<_>, Vec<_>) =
-            due.into_iter().partition(|it| self.is_silent(it));
+            due.into_iter().partition(|member| self.is_silent(member));
         for member in answering.iter().take(count) {
             if self.turn.is_some() || self.spend() {
                 self.queue.push_back(member.id);
@@ -287,9 +310,9 @@ impl Poll {
         let rest = missing.saturating_sub(answering.len());
         let (rest, random) = match net.bridge(table) {
             Some(_) => (rest, usize::from(is_retry)),
-            // A member that this node has not met yet may only be slow with its handshake.
+            // A member without a handshake may only be slow to complete it.
             None if !is_retry => return,
-            None => (rest.min(SILENT_ASKED), HELPERS),
+            None => (rest.min(SILENT_MEMBERS_PER_PASS), HELPERS_PER_SILENT_MEMBER),
         };
         let help = Help { random, observers: 0, is_retry };
         for member in silent.into_iter().take(rest) {
@@ -323,7 +346,7 @@ impl Poll {
         let Some(member) = table.get(id) else { return }; // it was forgotten while in the queue
         let asked = self.asked.entry(id).or_default();
         *asked = Asked { last: net.cx.now, unanswered: asked.unanswered.saturating_add(1) };
-        // Any other member gets its hellos anyway, and a handshake is an answer.
+        // A member without a handshake gets hellos anyway, and a handshake is an answer.
         if member.is_established() {
             messages::send_probe(id, table, net);
         }
@@ -358,7 +381,7 @@ impl Poll {
 
     /// Returns whether no direct answer can be expected of `member`.
     fn is_silent(&self, member: &Member) -> bool {
-        !member.is_established() || self.asked(member.id).unanswered >= UNANSWERED_MAX
+        !member.is_established() || self.asked(member.id).unanswered >= UNANSWERED_UNTIL_SILENT
     }
 }
 
@@ -368,8 +391,8 @@ struct Rank {
     unanswered: u32,
     /// This node has no turn, and could not take over the proof of this member yet.
     brings_no_proof: bool,
-    /// A node without a turn goes round. One with a turn asks the same members each time, which
-    /// needs fewer entries in its host's neighbour table.
+    /// A node without a turn asks the members in rotation. A node with a turn asks the same members
+    /// each time, which needs fewer entries in its host's neighbour (ARP) table.
     last_asked: Option<Timestamp>,
     preference: u64,
 }

@@ -1,5 +1,9 @@
-//! The proof that more than half of the members are on this node's side. The promise that only one
-//! side of a partition holds a majority rests on this file alone.
+//! Proves that more than half of the members are on this node's side of any partition.
+//!
+//! An answer that `web1` receives now may have left `db1` before a partition began, so it does not
+//! show that the two are still connected. `web1` therefore dates each answer by the time at which
+//! it sent the question. The promise that only one side of a partition holds a majority rests on
+//! this file alone.
 //!
 //! Two members are *linked since t* if datagrams that were sent after t have gone from each to the
 //! other, directly or through others. That is transitive. There are three ways to learn of links:
@@ -36,7 +40,9 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::proto::timing::HELPER_GAP_MAX;
 
-/// Changing delays make a clock seem to stand still, and they do not shrink with the interval.
+/// How far the clock of another member may always seem to fall behind without counting as stopped.
+/// A change in the network's delay looks like such a stop, and does not shrink with the interval.
+/// With a higher value, a short suspend could extend a proof several times.
 const DELAY_CHANGE_MAX: Duration = Duration::from_millis(500);
 
 /// So many `members`, this node included, are linked `since` then.
@@ -52,7 +58,7 @@ impl Proof {
     }
 }
 
-/// What a proof must meet now.
+/// The conditions that a proof must satisfy now.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Terms {
     pub(crate) now: Timestamp,
@@ -68,7 +74,8 @@ impl Terms {
         self.known / 2
     }
 
-    /// Returns a tenth more than that, because the receivers of a proof may know more members.
+    /// Returns a tenth more than [`needed`](Self::needed), because the receivers of a proof may
+    /// know more members.
     pub(crate) const fn wanted(self) -> usize {
         self.needed() + self.needed().div_ceil(10)
     }
@@ -108,7 +115,7 @@ pub(crate) struct Vouch {
 /// What the answers of one member show.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Link {
-    /// It is linked since then.
+    /// The member is linked since this time.
     since: Timestamp,
     /// The end of the last gap in its answers. During a gap, its clock may have stood still.
     gap_end: Timestamp,
@@ -118,9 +125,9 @@ struct Link {
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) struct Proofs {
     newest: Option<Proof>,
-    /// Since when each member is linked, …
+    /// Since when each member is linked.
     answers: BTreeMap<NodeId, Link>,
-    /// … and the same with the oldest first.
+    /// The same answers, with the oldest first.
     by_date: BTreeSet<(Timestamp, NodeId)>,
     /// The clocks of the members that pass proofs on.
     clocks: BTreeMap<NodeId, Clock>,
@@ -270,7 +277,7 @@ impl Proofs {
 /// The clock of another member. If it stands still, it falls behind that of this node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 struct Clock {
-    /// It has not stood still for long since it showed this.
+    /// The clock has not stood still for long since it showed this time.
     running_since: Duration,
     /// The least by which it has been behind since then (ns).
     behind_ns: i128,

@@ -1,9 +1,9 @@
-//! The members that can pass a proof on to this node if its neighbours cannot.
+//! Keeps a few members ready that can pass a proof on to this node if its neighbours cannot.
 //!
-//! A node takes over a proof only if it has seen the sender's clock since before that proof. The
-//! heartbeats show it the clocks of four neighbours, and a partition can cut it off from them all.
-//! In a large cluster, it would then be too late to read other clocks or to collect a proof. So
-//! each node reads a few more clocks in advance.
+//! `web1` takes over a proof from `db1` only if it has seen the clock of `db1` running since before
+//! that proof. The heartbeats show it the clocks of four neighbours, and a partition can cut it off
+//! from them all. In a large cluster, it would then be too late to read other clocks or to collect
+//! a proof. So each node reads the clocks of a few more members, its *spares*, in advance.
 
 use std::collections::BTreeMap;
 
@@ -16,17 +16,19 @@ use crate::proto::send::{Transport, messages};
 use crate::proto::table::{Table, rings};
 use crate::proto::timing::Permille;
 
-/// If half of the members are cut off, one node in 65,536 loses all its spares.
+/// The spares of each node. If half of the members are cut off, one node in 65,536 loses them all.
 const SPARES: usize = 16;
 
-/// Between two probes of a spare, because its clock drifts.
-const SPACING: Permille = Permille::new(600_000);
+/// The time between two probes of a spare: 600 intervals. Its clock drifts, so one reading does not
+/// last forever.
+const CLOCK_PROBE_SPACING: Permille = Permille::new(600_000);
 
-/// Before the first probe of a spare. A member that keeps changing would otherwise draw probes in
-/// each interval, just when the cluster is busy with its news.
-const SETTLED_AFTER: Permille = Permille::new(5_000);
+/// The time before the first probe of a spare: five intervals. A member that keeps changing would
+/// otherwise draw probes in each interval, just when the cluster is busy with its news.
+const FIRST_PROBE_DELAY: Permille = Permille::new(5_000);
 
-/// The sources that come first in this node's [`preference`], whenever it has met them.
+/// The members that can pass a proof on and come first in this node's [`preference`], whatever the
+/// order of their handshakes.
 #[derive(Debug, Default)]
 pub(crate) struct Spares {
     /// When each one gets its next probe, whose answer shows its clock.
@@ -45,27 +47,27 @@ impl Spares {
     /// Sends the probes that are due, but no more than `most`.
     pub(crate) fn probe(&mut self, most: usize, terms: Terms, table: &Table, net: &mut Transport) {
         // If this node is far behind, the answers would only add to the backlog.
-        if terms.known <= net.cx.limit(line::LENGTH) || net.is_far_behind() {
+        if terms.known <= net.cx.limit(line::MEMBERS_IN_LINE) || net.is_far_behind() {
             return;
         }
         if !self.is_current {
             let sources = table.iter().filter(|member| line::is_source(member, &net.cx));
             let mut ids: Vec<NodeId> = sources.map(|member| member.id).collect();
             ids.sort_by_cached_key(|id| preference(net.cx.me.id(), *id));
-            let settled_at = terms.now + SETTLED_AFTER.of(terms.interval);
+            let settled_at = terms.now + FIRST_PROBE_DELAY.of(terms.interval);
             let with_time = |id| (id, self.due_at.get(&id).copied().unwrap_or(settled_at));
             self.due_at = ids.into_iter().take(SPARES).map(with_time).collect();
             self.is_current = true;
         }
         let due = self.due_at.iter_mut().filter(|(_, due_at)| terms.now >= **due_at);
         for (id, due_at) in due.take(most) {
-            *due_at = terms.now + SPACING.of(terms.interval);
+            *due_at = terms.now + CLOCK_PROBE_SPACING.of(terms.interval);
             messages::send_probe(*id, table, net);
         }
     }
 }
 
-/// Returns the place of `other` in an order that is random, and different for each node `own`.
+/// Returns the rank of `other` in an order that is random, and different for each node `own`.
 pub(super) fn preference(own: NodeId, other: NodeId) -> u64 {
     rings::hash(rings::hash(0, own), other)
 }
