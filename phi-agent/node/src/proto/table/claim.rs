@@ -1,4 +1,8 @@
-//! What others say about a member.
+//! Holds what other members say about one member, until this node has decided on it.
+//!
+//! `web2` says that `db1` is down, or accuses it of silence. Neither is a verdict of `web1` yet, so
+//! the state of `db1` must not change. `web1` keeps such claims here while it counts the votes, or
+//! waits for an answer of `db1`.
 
 use phi_core::Timestamp;
 
@@ -15,13 +19,14 @@ pub(crate) struct Claims {
     pub(crate) shared_at: Option<Timestamp>,
     /// The accusations against it.
     pub(crate) votes: Votes,
-    /// What others say about it, while it can still answer. Like `word`, it is large and rare.
+    /// The verdict of others that this node is checking. It is boxed, like `last_report`, because
+    /// it is large and rare.
     pub(super) unconfirmed_claim: Option<Box<UnconfirmedClaim>>,
-    /// Since when it is in this other state, according to others.
+    /// A state that others report and this node has not adopted, with the age that they give it.
     pub(super) reported_since: Option<(Incarnation, Liveness, Age)>,
-    /// What the last other member said about it, while it is not known to exist.
-    pub(super) word: Option<Box<(State, NodeId)>>,
-    /// Another process wants to take its place.
+    /// The last reported state and its source, while the member is not known to exist.
+    pub(super) last_report: Option<Box<(State, NodeId)>>,
+    /// The check of its process, while another process claims its id.
     pub(super) contest: Option<Contest>,
 }
 
@@ -32,13 +37,14 @@ pub(crate) struct UnconfirmedClaim {
     /// A sign of life after this time answers it.
     pub(crate) since: Timestamp,
     pub(crate) urgency: Urgency,
-    /// How often this node has asked the member, …
+    /// How often this node has asked the member.
     pub(crate) asked: u32,
-    /// … and when the present wait began.
+    /// When the current wait began.
     pub(crate) waits_from: Timestamp,
 }
 
-/// How much others can know, in rising order.
+/// How far a verdict of other members can be trusted, in rising order. The higher it is, the less
+/// time the member gets to answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Urgency {
     /// The verdict may come from the other side of a partition that has healed.

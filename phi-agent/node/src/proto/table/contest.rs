@@ -1,22 +1,29 @@
-//! Another process wants to be a known member. The known process is asked before it is replaced.
+//! Decides which of two processes may use the id of a member.
+//!
+//! A process asks to join as `web3`, while `web1` knows another process with that id. Either the
+//! state directory was copied to a second host, or `web3` was restored from an old disk. So `web1`
+//! asks the known process, the *holder*. If that answers, the new one is a clone and is refused. If
+//! it does not, the new process replaces it.
+//!
+//! No timer is needed: each repeated Join moves the contest on.
 
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// How long the known process has to answer, at least. Joining nodes ask again after 0.2 s
-/// and 0.6 s.
-const ANSWER_MAX: Duration = Duration::from_millis(500);
+/// How long the holder has to answer, at least. Joining nodes ask again after 0.2 s and 0.6 s, so
+/// the third Join gets the decision.
+const HOLDER_ANSWER_WAIT: Duration = Duration::from_millis(500);
 
-/// How often it is asked. One message may be lost.
-const QUESTIONS: u32 = 2;
+/// How often the holder is asked, because one message may be lost.
+const QUESTIONS_TO_HOLDER: u32 = 2;
 
-/// How long an answer counts. After that, the process may have ended.
-const COUNTS_FOR: Duration = Duration::from_secs(2);
+/// How long an answer shows that the holder runs. After that, the process may have ended.
+const ANSWER_COUNTS_FOR: Duration = Duration::from_secs(2);
 
-/// How long an answer counts for one more Join. A joining node that has backed off asks only
-/// each 5 s, and would otherwise never be refused.
-const COUNTS_ONCE_FOR: Duration = Duration::from_secs(7);
+/// How long an answer still refuses one more Join. A joining node that has backed off asks only
+/// every 5 s, and would otherwise never be refused.
+const ANSWER_COUNTS_ONCE_FOR: Duration = Duration::from_secs(7);
 
 /// A contest for the identity of one member.
 #[derive(Clone, Copy, Debug)]
@@ -33,7 +40,7 @@ pub(crate) enum Holder {
     Unasked,
     /// It may still answer.
     Asked,
-    /// It is there.
+    /// It has answered, so it still runs.
     Present,
     /// It was there at the last Join, and must be asked again.
     Recent,
@@ -44,20 +51,20 @@ pub(crate) enum Holder {
 impl Contest {
     /// Begins a contest, or goes on with it. Returns what is known about the holder.
     pub(super) fn proceed(contest: &mut Option<Self>, now: Timestamp) -> Holder {
-        let is_old = |at: Timestamp| now >= at + COUNTS_FOR;
+        let is_old = |at: Timestamp| now >= at + ANSWER_COUNTS_FOR;
         if let Some(at) = contest.and_then(|contest| contest.answered).filter(|at| is_old(*at)) {
             *contest = Some(Self { since: now, questions: 1, answered: None });
-            let is_recent = now < at + COUNTS_ONCE_FOR;
+            let is_recent = now < at + ANSWER_COUNTS_ONCE_FOR;
             return if is_recent { Holder::Recent } else { Holder::Unasked };
         }
         let new = Self { since: now, questions: 0, answered: None };
         let contest = contest.get_or_insert(new);
         if contest.answered.is_some() {
             Holder::Present
-        } else if contest.questions < QUESTIONS {
+        } else if contest.questions < QUESTIONS_TO_HOLDER {
             contest.questions += 1;
             Holder::Unasked
-        } else if now < contest.since + ANSWER_MAX {
+        } else if now < contest.since + HOLDER_ANSWER_WAIT {
             Holder::Asked
         } else {
             Holder::Gone

@@ -1,4 +1,9 @@
-//! Hashes over a table. Two members compare them to find out where their tables differ.
+//! Hashes a table, so that two members can find out cheaply where their tables differ.
+//!
+//! `web1` may have missed a rumor about `db7`, and sending whole tables to find out would cost too
+//! much. So heartbeats carry one hash of the table. A *digest* has 16 parts, chosen by the first
+//! four bits of a member's id, and `web1` pulls only the parts that differ. Each part is the XOR of
+//! the hashes of its members, so their order does not matter.
 
 use std::ops::RangeInclusive;
 
@@ -6,13 +11,13 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::rng::Rng;
 use crate::wire::Digest;
 
-/// Parts of a digest, one bit for each.
+/// A set of parts of a digest, with one bit for each.
 pub(crate) type Parts = u16;
 
 /// Adds a member to a digest. Adding it again removes it.
 pub(crate) fn add(digest: &mut Digest, id: NodeId, incarnation: Incarnation) {
     if let Some(hash) = digest.0.get_mut(part(id)) {
-        *hash ^= mark(id, incarnation);
+        *hash ^= member_hash(id, incarnation);
     }
 }
 
@@ -41,7 +46,8 @@ pub(crate) fn whole(digest: &Digest) -> u32 {
     digest.0.iter().fold(0, |whole, part| whole.rotate_left(5) ^ part)
 }
 
-fn mark(id: NodeId, incarnation: Incarnation) -> u32 {
+/// Returns the hash of one member in one incarnation.
+fn member_hash(id: NodeId, incarnation: Incarnation) -> u32 {
     #[expect(
         clippy::cast_possible_truncation,
         reason = "both halves are used, one after the other"

@@ -1,4 +1,8 @@
-//! The table of members: bounded, in order of their ids, with indexes by session, name and address.
+//! Stores the members, in the order of their ids and up to a limit, with indexes to find them.
+//!
+//! A datagram names `db1` by its session, an ICMP error by its address, and an operator by its
+//! name. Walking through thousands of members for each of those would be too slow. So this keeps an
+//! index for each, and updates them all with each change.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,6 +12,7 @@ use super::member::Member;
 use crate::ident::{Name, NodeId, SessionId};
 use crate::proto::state::Liveness;
 
+/// The number of states that a member can be in. `Left` is the last one.
 const STATE_COUNT: usize = Liveness::Left as usize + 1;
 
 #[cfg(test)]
@@ -24,7 +29,7 @@ pub(crate) fn lookups() -> usize {
 pub(super) struct Entries {
     by_id: BTreeMap<NodeId, Box<Member>>,
     by_session: BTreeMap<SessionId, NodeId>,
-    /// Those that run come first among namesakes, so that finding them skips the dead.
+    /// Among members with one name, the running ones come first, so finding them skips the dead.
     by_name: BTreeSet<(Name, Liveness, NodeId)>,
     by_source: BTreeSet<(SocketAddr, NodeId)>,
     /// The few members whose address differs from their source.
@@ -116,7 +121,7 @@ impl Entries {
     }
 
     /// Records that others reach `id` at `addr`, and that its datagrams come from `source`.
-    pub(super) fn set_place(&mut self, id: NodeId, addr: SocketAddr, source: SocketAddr) {
+    pub(super) fn set_addresses(&mut self, id: NodeId, addr: SocketAddr, source: SocketAddr) {
         let Some(member) = self.by_id.get_mut(&id) else { return };
         self.by_other_addr.remove(&(std::mem::replace(&mut member.addr, addr), id));
         self.by_source.remove(&(std::mem::replace(&mut member.path.source, source), id));
@@ -139,7 +144,7 @@ impl Entries {
         self.by_source.range((first, NodeId::from_bits(0))..).copied()
     }
 
-    /// Returns the members with a `wanted` id, without a look at the others.
+    /// Returns the members with a `wanted` id, without reading the entries of the others.
     pub(super) fn select(&self, wanted: impl Fn(NodeId) -> bool) -> impl Iterator<Item = &Member> {
         self.by_id.iter().filter(move |(id, _)| wanted(**id)).map(|(_, member)| member.as_ref())
     }

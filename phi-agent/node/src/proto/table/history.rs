@@ -1,4 +1,8 @@
-//! How and when a member came into its state, and what its host has done since a verdict.
+//! Records how and when a member came into its state, and what its host has done since a verdict.
+//!
+//! `web3` joins, and learns that `db1` is down. It must show and expire `db1` by the age of the
+//! verdict, and not by the time at which it heard of it. That age can come from several members,
+//! and can be older than the clock of `web3`. The types here hold such an age and its origin.
 
 use std::time::Duration;
 
@@ -11,9 +15,9 @@ use crate::ident::Incarnation;
 pub(crate) struct History {
     /// Its incarnation when it entered the state.
     pub(crate) entered_in: Incarnation,
-    /// Who knows since when it is in the state.
-    pub(super) account: Account,
-    /// In which start its process began to run, and when.
+    /// How this node knows since when the member is in the state.
+    pub(super) age_source: AgeSource,
+    /// The start number of its process, and how long that process has been running.
     pub(super) launch: Option<(u64, Age)>,
     /// Whether it has announced its stop, also if it is overdue by now.
     pub(super) has_announced_leave: bool,
@@ -24,9 +28,9 @@ pub(crate) struct History {
 /// What this node has observed since a member is down. It can correct the cause.
 #[derive(Clone, Debug)]
 pub(crate) struct SinceVerdict {
-    /// The questions since its host last refused one, or answered the host check.
+    /// The probes since its host last refused one, or answered the host check.
     pub(crate) unrefused: u8,
-    /// The next of these questions counts from this time on.
+    /// The next probe adds to `unrefused` only from this time on.
     pub(super) refusable_from: Timestamp,
     /// The start in which its host refused the question that this node asks before any verdict.
     pub(super) refused_in: Option<u64>,
@@ -34,10 +38,11 @@ pub(crate) struct SinceVerdict {
     pub(super) heard_again: Option<Timestamp>,
 }
 
-/// Who knows since when a member is in its state, in rising order of trust.
+/// How this node knows since when a member is in its state, in rising order of trust.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Account {
+pub(super) enum AgeSource {
     Unknown,
+    /// Another member has reported the age.
     Others,
     /// This node has seen the change.
     Own,

@@ -1,4 +1,8 @@
-//! How this node reaches a member.
+//! Holds how this node reaches a member.
+//!
+//! The address at which the cluster lists `db1` is not always the one that works from `web1`: `db1`
+//! may have two networks, or be behind NAT. So `web1` keeps the address that the datagrams of `db1`
+//! really come from, and the result of their handshake at that address.
 
 use std::net::SocketAddr;
 
@@ -13,13 +17,15 @@ use crate::ident::Incarnation;
 pub(crate) struct Path {
     /// The address that its datagrams come from, and where this node sends its own.
     pub(crate) source: SocketAddr,
-    /// The incarnation in which it came to its address. Of two addresses, the later one counts.
+    /// The incarnation in which the member came to its address. Of two reported addresses, the one
+    /// with the later incarnation counts.
     pub(crate) placed: Incarnation,
-    /// When this node learned of its process at this address, or met it there.
+    /// When this node learned of its process at this address, or completed a handshake with it
+    /// there.
     pub(crate) introduced: Timestamp,
     /// When this node sent the newest question that the member has answered directly.
     pub(crate) answered: Option<Timestamp>,
-    /// What this process and this node show each other. `None` until both have proved themselves.
+    /// The tokens that its process and this node show each other. `None` until their handshake.
     pub(crate) tokens: Option<SessionTokens>,
     /// Whether others have reported a later address since the last handshake.
     pub(crate) may_have_moved: bool,

@@ -1,4 +1,8 @@
-//! Who watches whom: on each of several rings, neighbours watch each other.
+//! Decides who watches whom: on each of several rings, neighbours watch each other.
+//!
+//! If each member watched all others, its traffic would grow with the cluster. So `db1` gets only a
+//! few observers. `web1` must know which ones, to count their accusations, without asking any
+//! member. Below, `a` to `f` are six members:
 //!
 //! ```text
 //!            ring 0                      ring 1
@@ -25,7 +29,7 @@ pub(crate) struct Rings {
     rings: Vec<Vec<RingPosition>>,
 }
 
-/// The place of a member on a ring.
+/// The position of a member on a ring: its hash, and its id to break ties.
 type RingPosition = (u64, NodeId);
 
 /// The direction of a walk.
@@ -48,12 +52,12 @@ impl Rings {
 
     pub(crate) fn insert(&mut self, id: NodeId) {
         for (number, ring) in (0..).zip(&mut self.rings) {
-            let mut place = (hash(number, id), id);
-            if let Err(index) = ring.binary_search(&place) {
+            let mut position = (hash(number, id), id);
+            if let Err(index) = ring.binary_search(&position) {
                 // This is `Vec::insert` without `memmove`. That of musl, which the package uses,
                 // copies backwards byte by byte.
-                ring.iter_mut().skip(index).for_each(|next| std::mem::swap(next, &mut place));
-                ring.push(place);
+                ring.iter_mut().skip(index).for_each(|next| std::mem::swap(next, &mut position));
+                ring.push(position);
             }
         }
     }
@@ -66,7 +70,7 @@ impl Rings {
         }
     }
 
-    /// Returns all members, from the place `first` of one ring on.
+    /// Returns all members, from the index `first` of one ring on.
     pub(crate) fn round(&self, first: usize) -> impl Iterator<Item = NodeId> + Clone {
         let halves = self.rings.first().and_then(|ring| ring.split_at_checked(first));
         let (before, after) = halves.unwrap_or_default();
@@ -158,10 +162,10 @@ impl Rings {
         direction: Direction,
         start: NodeId,
     ) -> impl Iterator<Item = NodeId> + '_ {
-        let place = (hash(number, start), start);
+        let position = (hash(number, start), start);
         let ring = usize::try_from(number).ok().and_then(|number| self.rings.get(number));
         let ring = ring.map_or_default(Vec::as_slice);
-        let (before, after) = ring.split_at(ring.partition_point(|other| *other < place));
+        let (before, after) = ring.split_at(ring.partition_point(|other| *other < position));
         // The ring is closed: after its end, the walk goes on at its beginning.
         let mut round = after.iter().chain(before);
         let step =
@@ -170,7 +174,7 @@ impl Rings {
     }
 }
 
-/// Returns the place of `id` on a ring. It is the same on every host and in every version.
+/// Returns the position of `id` on a ring. It is the same on every host and in every version.
 pub(crate) fn hash(ring: u64, id: NodeId) -> u64 {
     let bits = id.to_bits();
     #[expect(clippy::cast_possible_truncation, reason = "both halves go in")]

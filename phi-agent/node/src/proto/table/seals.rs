@@ -1,4 +1,9 @@
-//! How a member and this node seal what they send each other.
+//! Chooses the key that encrypts (*seals*) the datagrams to one member, and rejects replays.
+//!
+//! During a key rotation, `web1` may already have a new key that `db1` lacks. Heartbeats under that
+//! key would be lost, and `web1` would look dead. So `web1` remembers which key `db1` has used, and
+//! keeps to a key that both have. It also remembers the sequence numbers that have arrived from
+//! `db1`, so that a recorded datagram is not accepted twice.
 
 use phi_core::Timestamp;
 
@@ -9,12 +14,15 @@ use crate::wire::{Header, SessionToken, Version};
 /// The keys that a member and this node use, and what has arrived from its process.
 #[derive(Clone, Debug, Default)]
 pub(crate) struct Seals {
+    /// The key that the member used last, and when.
     used: Option<(KeyId, Timestamp)>,
+    /// The key that this node uses for the member, if the member lacks the newest one.
     wanted: Option<KeyId>,
     /// The key that was this node's newest one when the member last showed that it has it too.
     shared: Option<KeyId>,
+    /// The sequence numbers that have arrived from the member's process.
     window: Window,
-    /// What this node had sent before the member's last datagram arrived.
+    /// This node's own sequence number when the member's last datagram arrived.
     sent_before: u64,
 }
 
@@ -72,8 +80,8 @@ impl Seals {
         }
     }
 
-    /// Records the datagram that proved the member's process. What it sent before was not believed,
-    /// so a copy of that must not be believed either.
+    /// Records the datagram that completed the member's handshake. Its earlier datagrams were not
+    /// accepted, so a replay of those must not be accepted either.
     pub(crate) fn meet(&mut self, header: Header, own: &Sealer, now: Timestamp) {
         self.want(header.key, own); // the member has at least this one
         self.record(header, own, now);

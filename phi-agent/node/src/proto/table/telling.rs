@@ -1,8 +1,13 @@
-//! What this node says about a member: to others, and to the users of the agent.
+//! Describes a member to other members and to the users of the agent, and reads such descriptions.
+//!
+//! `db1` is down. A joining `web3` and an operator both need more than that state: since when, why,
+//! and whether the process has ended or is only silent. These methods work that out from a
+//! [`Member`], as a [`Presence`] for other members or an [`Event`] for users. They also take over
+//! the age and the cause that another member reports.
 
 use phi_core::Timestamp;
 
-use super::history::{Account, Age};
+use super::history::{Age, AgeSource};
 use super::member::Member;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::io::{Change, Event, EventDetail};
@@ -62,13 +67,14 @@ impl Member {
     /// Returns whether it is known to have run after the `absent` member went away.
     pub(crate) fn has_outlasted(&self, absent: &Self, now: Timestamp) -> bool {
         // The age of a member that did not return counts from its deadline, not from its stop.
-        let is_overdue = self.known_cause().is_some_and(|it| it.reason == Reason::DidNotReturn);
+        let is_overdue =
+            self.known_cause().is_some_and(|cause| cause.reason == Reason::DidNotReturn);
         self.is_present() || !is_overdue && self.lasted(now) < absent.lasted(now)
     }
 
     /// Returns what others are told about it at `now`.
     pub(crate) fn presence(&self, now: Timestamp) -> Presence {
-        let gone_for = || (self.history.account != Account::Unknown).then(|| self.lasted(now));
+        let gone_for = || (self.history.age_source != AgeSource::Unknown).then(|| self.lasted(now));
         let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
         let is_single_source = self.is_reported_with_mark();
         let placed = if is_single_source { Presence::BEFORE_ANY_START } else { self.path.placed };
@@ -123,7 +129,7 @@ impl Member {
             return;
         }
         if !is_same {
-            // This node may ask the member first. If it believes it later, this is what happened.
+            // This node may ask the member before it adopts the state. The age is kept for then.
             let since = Age { was: reported.lasted.get(), then: now };
             self.claims.reported_since = Some((reported.incarnation, told_state.liveness, since));
             if reported.wire_state == WireState::Down
@@ -135,10 +141,10 @@ impl Member {
         }
         let known_for = now - self.since;
         let before = reported.lasted.get().saturating_sub(known_for);
-        if self.history.account < Account::Others
-            || self.history.account == Account::Others && before > self.before
+        if self.history.age_source < AgeSource::Others
+            || self.history.age_source == AgeSource::Others && before > self.before
         {
-            (self.before, self.history.account) = (before, Account::Others);
+            (self.before, self.history.age_source) = (before, AgeSource::Others);
         }
     }
 

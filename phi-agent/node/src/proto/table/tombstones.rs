@@ -1,12 +1,16 @@
-//! Members that were forgotten. Late gossip must not bring them back, and a host that was off
-//! needs them as evidence that it may stop counting those members.
+//! Remembers which members were forgotten.
+//!
+//! After `web1` has forgotten `db3`, a late rumor or the table of another member would bring `db3`
+//! back. A *tombstone* blocks all reports up to the incarnation in which `db3` was forgotten. A
+//! host that was off also needs it, as evidence that it may stop counting `db3`.
 
 use std::collections::BTreeMap;
 
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::MembersMax;
 
-/// The most tombstones in memory. It is the size of the largest table.
+/// The most tombstones in memory. All members of the largest table can be forgotten at once, and a
+/// cluster that keeps replacing its members still uses bounded memory.
 const TOMBSTONES_MAX: usize = MembersMax::MAX;
 
 #[derive(Debug, Default)]

@@ -101,7 +101,7 @@ impl Evidence {
 
 /// Questions about the member itself.
 impl Member {
-    /// Returns whether its process has completed a handshake with this node, at its present address.
+    /// Returns whether its process has completed a handshake with this node at its current address.
     pub(crate) const fn is_established(&self) -> bool {
         self.path.tokens.is_some()
     }
@@ -152,7 +152,8 @@ impl Member {
         self.trust.may_be_private
     }
 
-    /// Returns whether its sources name different addresses. Such an address gets only a few hellos.
+    /// Returns whether its sources name different addresses. Such an address gets only a few
+    /// hellos.
     pub(crate) const fn is_addr_disputed(&self) -> bool {
         self.trust.is_disputed
     }

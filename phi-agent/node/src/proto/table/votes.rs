@@ -1,7 +1,11 @@
-//! The accusations against one member, and the verdict that follows from them.
+//! Counts the accusations against one member, and decides whether they make a verdict.
 //!
-//! Of each accuser the newest claim counts, for a limited time. Evidence is not summed up, because
-//! one fault of the network silences several observers together.
+//! `web1` accuses `db1`, but perhaps only their link is bad. So `db1` is down only when more than
+//! half of its voters accuse it. Accusations and retractions can arrive in any order, so each
+//! accuser numbers them in *rounds*. Only its newest one counts, and only for a limited time.
+//!
+//! Each accuser has one vote, however sure it is. Their evidence is not summed up, because one
+//! fault of the network silences several observers together.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -12,7 +16,8 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::wait::{Wait, WaitReason};
 use crate::wire::{Accusation, Grounds};
 
-/// The most accusers that are remembered for one member. All its voters always fit.
+/// The most accusers that are remembered for one member, so that a flood of invented accusers uses
+/// bounded memory. All voters of the member always fit.
 const ACCUSERS_MAX: usize = 32;
 
 /// What one accuser said last.
@@ -43,7 +48,7 @@ pub(crate) struct Votes {
 pub(crate) struct Procedure {
     /// Whether more than half of the voters must accuse.
     pub(crate) needs_majority: bool,
-    /// How long the silence must be accused if there is only one voter.
+    /// How long an accusation of silence must stand if there is only one voter.
     pub(crate) sole_voter_wait: Duration,
 }
 
@@ -108,7 +113,8 @@ impl Votes {
     /// were any that their accusers had not withdrawn.
     pub(crate) fn take_lapsed(&mut self, incarnation: Incarnation) -> bool {
         let before = self.claims.len();
-        self.claims.retain(|_, claim| claim.charge.is_none_or(|it| it.incarnation != incarnation));
+        self.claims
+            .retain(|_, claim| claim.charge.is_none_or(|charge| charge.incarnation != incarnation));
         self.claims.len() < before
     }
 
@@ -149,7 +155,7 @@ impl Votes {
             .map(|(_, charge)| charge)
             .collect();
         let undecided = VoteResult::Open(Wait::open(WaitReason::Votes));
-        // Votes count, not reasons: each observer has checked its own.
+        // The accusers need not agree on their grounds: each has checked its own.
         if voters.len() > 1 {
             let is_majority = 2 * counted.len() > voters.len();
             let is_enough = is_majority || !procedure.needs_majority && !counted.is_empty();
