@@ -1,4 +1,9 @@
-//! Why a member is down. No verdict depends on it, but the list to route by does.
+//! Works out why a member is down, and corrects that cause when more becomes known.
+//!
+//! `db1` is down. If its host refuses datagrams, only the agent has ended, and its servers may
+//! still work. If the host is silent, they are probably gone too. That can change after the
+//! verdict: the host may be switched off later, or boot without its agent. No verdict depends on
+//! the cause, but the list to route by does.
 
 use std::time::Duration;
 
@@ -15,28 +20,29 @@ use crate::proto::timing;
 use crate::proto::watch::{Probing, Watch};
 use crate::wire::{Cause, Grounds, List, Reason, Rumor, Span};
 
-/// Questions to a dead member that may be lost.
-const UNREFUSED_MAX: u8 = 4;
+/// The probes in a row that may get no refusal before a host without its agent counts as silent. A
+/// probe or its refusal can be lost, so a single one would prove nothing.
+const UNREFUSED_PROBES_MAX: u8 = 4;
 
-/// Questions that are closer together count as one. Linux refuses only about one datagram a second
-/// from each host (`icmp_ratelimit` in `icmp(7)`).
+/// Probes that are closer together than this count as one. Linux refuses only about one datagram a
+/// second from each host (`icmp_ratelimit` in `icmp(7)`).
 const REFUSAL_SPACING: Duration = Duration::from_millis(800);
 
-/// Records one more question whether the member, which is down, is back. If its host refuses none
-/// of them, and does not answer the host check either, it does not live any more.
+/// Records one more probe of a member that is down. If its host refuses none of several probes, and
+/// does not answer the host check either, the host no longer counts as running.
 pub(crate) fn note_asked(member: &mut MemberMut<'_>, cx: &mut Context) {
     if !timing::may_again(member.refusable_from_mut(), REFUSAL_SPACING, cx.now) {
         return;
     }
-    // This question counts too, although its refusal may still come.
+    // This probe counts as unrefused, although its refusal may still come.
     let unrefused = member.since_verdict.unrefused.saturating_add(1);
     *member.unrefused_mut() = unrefused;
     if !member.cause.as_ref().is_some_and(rests_on_refusals) {
         return;
     }
-    if unrefused <= UNREFUSED_MAX {
-        // A firewall between two sites may drop the refusals of a host that lives. The checks run
-        // next to the remaining questions, so a host that has died is known no later for them.
+    if unrefused <= UNREFUSED_PROBES_MAX {
+        // A firewall between two sites may drop the refusals of a live host. The host checks run in
+        // parallel with the remaining probes, so they do not delay the news that a host has died.
         if unrefused > 1 && member.may_check_host() {
             cx.outbox.push(Output::Internal(InternalOutput::CheckHost(member.host())));
         }
@@ -48,10 +54,11 @@ pub(crate) fn note_asked(member: &mut MemberMut<'_>, cx: &mut Context) {
             cause.reason = Reason::Silent;
         }
     }
-    tell_reason(member, cx);
+    emit_reason(member, cx);
 }
 
-/// Returns whether `cause` says that the host lives without its agent, which refusals must renew.
+/// Returns whether `cause` says that the host runs without its agent. That holds only while
+/// refusals keep coming.
 pub(super) const fn rests_on_refusals(cause: &Cause) -> bool {
     match cause.reason {
         Reason::Refused => true,
@@ -60,12 +67,12 @@ pub(super) const fn rests_on_refusals(cause: &Cause) -> bool {
     }
 }
 
-/// Reports that more is known about the host of the member, which is down. Right after the
-/// verdict, that is no news of its own.
-fn tell_reason(member: &Member, cx: &mut Context) {
+/// Emits an event because more is known about the host of a member that is down. Right after the
+/// verdict, that needs no event of its own.
+fn emit_reason(member: &Member, cx: &mut Context) {
     let is_late = member.lasted(cx.now) >= timing::SAME_NEWS.of(cx.me.interval());
-    // That a member is not back in time says nothing about its host.
-    let is_return = member.cause.as_ref().is_some_and(|it| it.reason == Reason::DidNotReturn);
+    // The verdict that a member is not back in time said nothing about its host, so this is news.
+    let is_return = member.cause.as_ref().is_some_and(|cause| cause.reason == Reason::DidNotReturn);
     if (is_late || is_return) && member.state.liveness == Liveness::Down {
         cx.emit(member, Change::Reason);
     }
@@ -91,7 +98,7 @@ pub(crate) fn improve_cause(
     let is_news = before != (known.host_answers, known.reason);
     if is_news {
         *member.unrefused_mut() = 0; // older questions say nothing about a host that is back
-        tell_reason(member, cx);
+        emit_reason(member, cx);
     }
     is_news
 }
@@ -109,8 +116,9 @@ pub(crate) fn on_refusal(id: NodeId, members: &mut Membership, net: &mut Transpo
     }
 }
 
-/// Records a datagram of `id` that has not ended its verdict. A member that hears the answer
-/// refutes at once, so one that goes on for an interval is deaf.
+/// Records a datagram from a member that stays down. This node answers such a datagram with a
+/// notice, and a member that hears it refutes at once. So a member that keeps sending for an
+/// interval without refuting is deaf.
 pub(crate) fn on_heard_while_down(from: Sender, members: &mut Membership, cx: &mut Context) {
     let Some(mut member) = members.get_mut(from.id) else { return };
     let first = *member.heard_again_mut().get_or_insert(from.arrived);
@@ -119,7 +127,7 @@ pub(crate) fn on_heard_while_down(from: Sender, members: &mut Membership, cx: &m
     let silent = member.cause_mut().as_mut().filter(|cause| cause.reason == Reason::Silent);
     if let Some(cause) = silent.filter(|_| is_answered) {
         cause.reason = Reason::Deaf;
-        tell_reason(&member, cx);
+        emit_reason(&member, cx);
     }
 }
 
@@ -155,7 +163,7 @@ pub(crate) fn on_cause(
     net: &mut Transport,
 ) -> Result<(), DropReason> {
     let mut member = members.get_mut(cause.subject).ok_or(DropReason::Unknown)?;
-    // The member has returned since. This is why it was gone before.
+    // A cause from before the member's refutation or restart is about an earlier absence.
     let known = member.state.incarnation;
     let has_refuted = member.is_present() && cause.incarnation < known;
     if has_refuted || cause.incarnation.start < known.start {
@@ -168,26 +176,27 @@ pub(crate) fn on_cause(
         // One observer is enough to know that the host lives.
         improve_cause(
             &mut member,
-            before.is_some_and(|it| it.host_answers),
+            before.is_some_and(|before| before.host_answers),
             cause.reason,
             &mut net.cx,
         );
         return Ok(());
     }
-    let is_same = member.cause.as_ref().is_some_and(|it| it.incarnation == cause.incarnation);
+    let is_same = member.cause.as_ref().is_some_and(|known| known.incarnation == cause.incarnation);
     if is_same && improve_cause(&mut member, cause.host_answers, cause.reason, &mut net.cx) {
         net.spread(Rumor::Cause(Box::new(cause.clone())), Some(from.id));
     }
     Ok(())
 }
 
-/// Returns why `id` is down, for people.
+/// Returns why `id` is down, according to the accusations against it.
 fn cause(id: NodeId, table: &Table, cx: &Context) -> Option<Cause> {
     let member = table.get(id)?;
     let incarnation = member.state.incarnation;
     let charges: Vec<_> = member.claims.votes.against(incarnation, cx.now).collect();
     let reasons = || charges.iter().map(|(_, charge)| Reason::from(charge.grounds));
-    let reason = reasons().max_by_key(|reason| reasons().filter(|it| it == reason).count())?;
+    let reason =
+        reasons().max_by_key(|reason| reasons().filter(|other| other == reason).count())?;
     // Both directions may break together. Then it is only by chance which one is missed first.
     let is_deaf_only = table.watch(id).is_none_or(|watch| {
         cx.since(watch.signs.last()) < timing::ISOLATED_SILENCE.of(cx.me.interval())
@@ -197,7 +206,8 @@ fn cause(id: NodeId, table: &Table, cx: &Context) -> Option<Cause> {
     let is_frozen = charges.iter().any(|(_, charge)| charge.grounds == Grounds::Frozen);
     let answers = || table.watch(id).and_then(Watch::probing).is_some_and(Probing::host_answers);
     let own = cx.me.config().identity.name.clone();
-    let name = |id: &NodeId| table.get(*id).map_or_else(|| own.clone(), |m| m.name.clone());
+    let name =
+        |id: &NodeId| table.get(*id).map_or_else(|| own.clone(), |accuser| accuser.name.clone());
     Some(Cause {
         subject: id,
         incarnation,

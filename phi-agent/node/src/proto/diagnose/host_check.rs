@@ -1,5 +1,8 @@
-//! Frozen or gone? Before this node accuses a silent member, the driver asks whether its host
-//! lives.
+//! Finds out whether only the agent of a silent member hangs, or its whole host is gone.
+//!
+//! `db1` is silent, and its port does not refuse datagrams. Its agent may be frozen while its
+//! servers still work, or the host may be dead. So before `web1` accuses `db1`, it asks its driver
+//! to check whether that host answers.
 //!
 //! No verdict depends on the answer. But only if the host answers can its servers return to a list
 //! in which too few remain.
@@ -15,7 +18,7 @@ use crate::proto::send::Transport;
 use crate::proto::state::Liveness;
 use crate::wire::Reason;
 
-/// Asks whether the host of `id` answers, once in each doubt.
+/// Asks the driver whether the host of `id` answers, once in each period of probing.
 pub(crate) fn ask(id: NodeId, members: &mut Membership, cx: &mut Context) {
     let now = cx.now;
     let Some(mut member) = members.get_mut(id).filter(|member| member.may_check_host()) else {
@@ -28,8 +31,8 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, cx: &mut Context) {
     }
 }
 
-/// Takes the answer of the host at `addr` for a refusal, if its agent is known to have ended.
-/// Returns whether it did. The cause then stays as it is, so there is nothing to tell.
+/// Counts the answer of the host at `addr` like a refusal, if its agent is known to have ended.
+/// Returns whether it did. The cause then stays as it is, so there is no news to spread.
 pub(crate) fn renew_cause(addr: SocketAddr, members: &mut Membership) -> bool {
     let Some(mut member) = members.on_host(addr).and_then(|id| members.get_mut(id)) else {
         return false;

@@ -1,4 +1,14 @@
-//! Diagnosis: why a member is down, and what its observers see. No verdict depends on this layer.
+//! Explains why a member is down, and what its observers see. No verdict depends on this layer.
+//!
+//! "`db1` is down" does not tell an operator whether to restart an agent or to look for a dead
+//! host.
+//!
+//! | module | the question that it answers |
+//! |---|---|
+//! | [`cause`] | Does `db1` refuse datagrams, or is it silent or deaf? |
+//! | [`host_check`] | Does the host of `db1` still answer, although its agent does not? |
+//! | [`query`] | What do the observers of `db1` see? |
+//! | [`questions`] | Did this node ask for the report that has just arrived? |
 
 pub(crate) mod cause;
 pub(crate) mod host_check;

@@ -1,4 +1,8 @@
-//! Questions about a member that this node does not watch: its observers answer them.
+//! Asks the observers of a member what they see, and answers such questions.
+//!
+//! An operator on `web1` wants to know when `db7` was last heard, and what its φ is. `web1` does
+//! not watch `db7`, and so has neither. It sends a *query* to each observer of `db7`, and passes
+//! their *reports* on to the driver.
 
 use super::questions::Questions;
 use crate::ident::NodeId;
@@ -17,9 +21,9 @@ use crate::wire::{Level, Message, Query, Report, Sight, Span};
 pub(crate) fn ask(subject: NodeId, questions: &mut Questions, table: &Table, net: &mut Transport) {
     let own = net.cx.me.id();
     let observers = table.observers(subject).into_iter().filter(|id| *id != own);
-    let met: Vec<NodeId> =
+    let established: Vec<NodeId> =
         observers.filter(|id| table.get(*id).is_some_and(Member::is_established)).collect();
-    for observer in met {
+    for observer in established {
         if !questions.ask(subject, observer, net.cx.now) {
             return net.cx.outbox.count_drop(DropReason::Busy);
         }
@@ -27,8 +31,8 @@ pub(crate) fn ask(subject: NodeId, questions: &mut Questions, table: &Table, net
     }
 }
 
-/// Answers a question. If this node does not watch the member, perhaps nobody does. So it asks the
-/// member, and keeps its doubt to itself.
+/// Answers a query. If this node does not watch the member, perhaps no member does. So it also
+/// checks the member itself, without spreading a rumor.
 pub(crate) fn on_query(
     from: Sender,
     query: &Query,
@@ -42,8 +46,10 @@ pub(crate) fn on_query(
     let sight = members.get(subject).and_then(|member| sight(member, &net.cx));
     let report = Report { incarnation: net.cx.me.incarnation(), subject, sight };
     messages::send(from.id, Message::Report(report), members, net);
-    let can_ask = |it: &&Member| it.is_present() && it.is_established() && !it.is_observed();
-    if let Some(known) = members.get(subject).filter(can_ask).map(|it| it.state.incarnation) {
+    let can_ask =
+        |member: &&Member| member.is_present() && member.is_established() && !member.is_observed();
+    if let Some(known) = members.get(subject).filter(can_ask).map(|member| member.state.incarnation)
+    {
         // A healthy member answers a probe before the check sends its notice. That would make it
         // refute, and write a new record, for each question of a site that cannot reach it.
         if verify::check(subject, State::down(known), Urgency::Old, members, net) {

@@ -1,4 +1,7 @@
-//! The questions that this node has asked, so that it accepts one answer to each. They are bounded.
+//! Remembers the queries that this node has sent, so that it accepts only one answer to each.
+//!
+//! `web1` asks `web2` what it sees of `db7`, and passes the answer on to the driver. Without this
+//! list, any member could flood the driver with reports that `web1` never asked for.
 
 use std::time::Duration;
 
@@ -6,10 +9,11 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 
-/// How long an answer may take.
-const ANSWER_MAX: Duration = Duration::from_secs(1);
+/// How long an answer may take. After that, the question is dropped and makes room for another.
+const ANSWER_WAIT: Duration = Duration::from_secs(1);
 
-/// The most questions in that time. A person asks a few observers, a program asks for all members.
+/// The most questions within [`ANSWER_WAIT`]. A person asks only a few observers, but a program may
+/// ask about all members, which must not flood the network.
 const QUESTIONS_MAX: usize = 256;
 
 /// The questions of the last second.
@@ -32,7 +36,7 @@ impl Questions {
         self.0.retain(|question| question.until > now);
         let is_free = self.0.len() < QUESTIONS_MAX;
         if is_free {
-            let until = now + ANSWER_MAX;
+            let until = now + ANSWER_WAIT;
             self.0.push(Question { subject, observer, until, is_open: true });
         }
         is_free
@@ -40,12 +44,12 @@ impl Questions {
 
     /// Returns whether `observer` was asked about `subject`, and has not answered yet.
     pub(crate) fn take(&mut self, subject: NodeId, observer: NodeId, now: Timestamp) -> bool {
-        let is_it = |question: &&mut Question| {
+        let is_match = |question: &&mut Question| {
             question.is_open
                 && question.until > now
                 && (question.subject, question.observer) == (subject, observer)
         };
-        let question = self.0.iter_mut().find(is_it);
+        let question = self.0.iter_mut().find(is_match);
         question.map(|question| question.is_open = false).is_some()
     }
 }
@@ -65,7 +69,7 @@ mod tests {
         assert!(!questions.take(id(1), id(2), at(5)), "it has answered");
         let asked = (0..1_000).filter(|subject| questions.ask(id(*subject), id(2), at(9))).count();
         assert_eq!(asked, QUESTIONS_MAX - 1);
-        let later = at(10) + ANSWER_MAX;
+        let later = at(10) + ANSWER_WAIT;
         assert!(!questions.take(id(1), id(2), later), "it is too late");
         assert!(questions.ask(id(1), id(2), later), "there is room again");
     }
