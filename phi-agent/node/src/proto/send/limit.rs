@@ -1,40 +1,46 @@
-//! What this node must not do to one member at network speed.
+//! Names the actions that this node repeats for one member only after a pause.
+//!
+//! If `web1` answered each request of `db1` for its table, a faulty or lying `db1` could make it
+//! send at network speed. So before such an action, `web1` calls
+//! [`Transport::may`](super::Transport::may) with a [`Limit`], the member and the length of the
+//! pause.
 
-/// Something that answers others, so that they could make this node do it all the time.
+/// An action that other members can trigger. Each one is limited separately for each member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Limit {
     /// Tell the member that others believe it is down.
     Notice,
-    /// Tell others when it was heard.
+    /// Tell its accusers when this node last heard the member.
     Vouch,
-    /// Ask it for its table.
+    /// Ask the member for its table.
     Pull,
-    /// Send it this node's table.
+    /// Send this node's table to the member.
     Pages,
-    /// Answer its lookups.
+    /// Answer the member's questions about absent members.
     Lookup,
-    /// Send it the records that it lacks.
+    /// Send the member the records that it lacks.
     Records,
-    /// Say hello at an address that others named.
+    /// Say hello at the member's address, where others report another process.
     Hello,
-    /// Tell it that others know a later incarnation of it.
+    /// Tell or ask the member after a report that disagrees with the incarnation or state known
+    /// here.
     Later,
-    /// Tell it this node's own incarnation.
+    /// Tell the member this node's own incarnation, to refute its claim.
     Contradiction,
-    /// Join it again.
+    /// Answer an unexpected challenge from the member's address, because it may have restarted.
     Join,
-    /// Tell its observers that its host refuses datagrams.
+    /// Tell the member's observers that its host refuses datagrams.
     Refusal,
-    /// Tell it that this node lacks its key.
+    /// Tell the member that this node lacks its key.
     UnknownKey,
-    /// Tell it what this node knows about another member.
+    /// Tell the member what this node knows about another member.
     Report,
-    /// Try the newest key with it.
+    /// Test whether the member has the newest key.
     NewestKey,
-    /// Say hello at the address that it advertises.
+    /// Say hello at the address that the member advertises.
     AddressTest,
-    /// Probe it for other members.
+    /// Probe the member on behalf of other members.
     Relay,
-    /// Pass a request about it on along its route.
+    /// Pass a request to probe the member on to the next helper.
     PassOn,
 }

@@ -1,4 +1,9 @@
-//! Builds messages for one member, and sends them at once.
+//! Builds one message for one member, and sends it at once.
+//!
+//! A layer that wants to probe `db1` knows only its id. The functions here add the rest: this
+//! node's incarnation, and the address, key and session token for `db1`. If `db1` has not completed
+//! a handshake with this node, it could not accept the message. The message is then dropped, and
+//! `db1` gets a hello in its place.
 
 use phi_core::Timestamp;
 
@@ -14,17 +19,17 @@ use crate::wire::{
     Gossip, Leave, Message, Probe, Query, Relay, Rumor, Rumors, Span, WireState, fit_rumors,
 };
 
-/// The room on a page, or for rumors that are sent at once (bytes): a datagram without its header,
-/// its seal, and the fields before the list.
+/// The bytes for the list of members on a page, or for the rumors in one gossip message. That is
+/// what remains of a datagram without its header, its seal, and the fields before the list.
 pub(crate) const LIST_BYTES: usize = 1_120;
 
-/// Sends a message to a member. If the two have not met, it gets a hello instead.
+/// Sends a message to a member. Before their handshake, the member gets a hello instead.
 pub(crate) fn send(id: NodeId, message: Message, table: &Table, net: &mut Transport) {
     let Some(member) = table.get(id) else { return };
     if let Some(tokens) = member.path.tokens {
         return net.cx.outbox.send(member.path.source, &receiver(member, tokens), message);
     }
-    // Another member that is gone may never have been there.
+    // A member that is away, down or has left gets no hello, because it may never have existed.
     let spacing = timing::HELLO_SPACING.of(net.cx.me.interval()).max(net.slack());
     // A host that is missing after a power cut may start at any time, even after its verdict.
     let is_expected = matches!(
@@ -54,7 +59,7 @@ pub(crate) fn send_rumor(id: NodeId, rumor: Rumor, table: &Table, net: &mut Tran
 pub(crate) fn send_rumors(id: NodeId, rumors: Rumors, table: &Table, net: &mut Transport) {
     // A few members that have lost a large cluster accuse all of it, and would tell each suspect
     // about each other one. A suspect that runs also learns of its accusation from the probes.
-    let is_suspect = table.get(id).is_some_and(|it| it.state.liveness == Liveness::Suspect);
+    let is_suspect = table.get(id).is_some_and(|member| member.state.liveness == Liveness::Suspect);
     if is_suspect && !net.budget.take_for_suspect(net.cx.now) {
         return;
     }
@@ -93,7 +98,8 @@ pub(crate) fn send_corrections(id: NodeId, rumors: &[Rumor], table: &Table, net:
     send_all(id, rumors, |budget, now| budget.take_datagram(false, now), table, net);
 }
 
-/// The same for rumors that the receiver only keeps for later.
+/// Like [`send_corrections`], for rumors that the receiver only keeps for later. They get a smaller
+/// share of the budget.
 pub(crate) fn send_history(id: NodeId, rumors: &[Rumor], table: &Table, net: &mut Transport) {
     send_all(id, rumors, Budget::take_history, table, net);
 }
@@ -127,7 +133,7 @@ pub(crate) fn send_probe_with(id: NodeId, rumors: Rumors, table: &Table, net: &m
     send(id, Message::Probe(probe), table, net);
 }
 
-/// Probes a member. One that is gone may also answer as a new process.
+/// Probes a member that may have restarted. With encryption, an absent member also gets a hello.
 pub(crate) fn send_search(id: NodeId, table: &Table, net: &mut Transport) {
     send_probe(id, table, net);
     // If it has started again, it cannot open what was sealed for its last process.
@@ -158,6 +164,7 @@ pub(crate) fn send_vouch(
     send_rumor(asker, Rumor::Vouch { subject, incarnation, age, heard }, table, net);
 }
 
+/// Tells the member `to` that member `id` is alive in `incarnation`.
 pub(crate) fn tell_alive(
     to: NodeId,
     id: NodeId,

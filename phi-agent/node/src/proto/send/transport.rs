@@ -1,4 +1,10 @@
-//! The state of the sending layer, and the ways in which higher layers can use it.
+//! Holds the state of the sending layer, which higher layers get as the parameter `net`.
+//!
+//! When `web1` decides that `db1` is down, the code that decides should not have to know about
+//! queues and rate limits. It calls [`Transport::spread`], and this layer does the rest.
+//!
+//! [`Transport`] also measures how long answers take at present, so that all layers wait longer on
+//! a slow network or an overloaded host.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -34,9 +40,9 @@ use crate::wire::{Hello, Message, Refusal, Rumor, Rumors};
 pub(crate) struct Transport {
     pub(crate) cx: Context,
     pub(crate) join: Join,
-    /// For people: which agents refuse this node, …
+    /// The agents that refuse this node, for the operator.
     pub(crate) refusals: Refusals,
-    /// … and which keys it lacks.
+    /// The keys that other agents use and this node lacks, for the operator.
     pub(crate) unknown_keys: UnknownKeys,
     pub(crate) detours: Detours,
     pub(crate) routes: Routes,
@@ -50,12 +56,13 @@ pub(crate) struct Transport {
     pub(super) transfers: Transfers,
     pub(super) budget: Budget,
     pub(super) addresses: Addresses,
-    /// The joining nodes that this node has lately passed on.
+    /// The joining nodes that this node, as a busy seed, has lately handed over to another member.
     pub(super) introduced: Deadlines<SocketAddr>,
+    /// Until when each limited action must not be repeated for each member.
     limits: Deadlines<(NodeId, Limit)>,
-    /// How long the median neighbour takes to answer, …
+    /// How long the median neighbour takes to answer.
     round_trip: Duration,
-    /// … and how long if it stalls as it did lately.
+    /// How long the median neighbour takes to answer if it stalls as it did lately.
     stalled_round_trip: Duration,
 }
 
@@ -87,7 +94,8 @@ impl Transport {
         &self.contacts
     }
 
-    /// Returns whether this may be done to `id` now. If so, it may be done again after `wait`.
+    /// Returns whether the action `limit` is allowed for member `id` now. If so, it is not allowed
+    /// again until `wait` has passed.
     pub(crate) fn may(&mut self, limit: Limit, id: NodeId, wait: Permille) -> bool {
         let may = !self.limits.holds(&(id, limit), self.cx.now);
         if may {
@@ -125,7 +133,7 @@ impl Transport {
         let median = |stall_max: Duration| {
             let watches = table.neighbours().filter_map(Member::active_watch);
             let mut times: Vec<_> =
-                watches.filter_map(|it| Some(it.rtt? + it.stall.min(stall_max))).collect();
+                watches.filter_map(|watch| Some(watch.rtt? + watch.stall.min(stall_max))).collect();
             times.sort_unstable();
             // The lower median, so that one neighbour cannot slow this node down.
             times.get(times.len().saturating_sub(1) / 2).copied()
@@ -148,7 +156,7 @@ impl Transport {
     /// Returns how long the answer of one member may take now. A stall of the past does not count:
     /// it would delay each hop of all news for a minute.
     pub(crate) fn answer_wait(&self, watch: Option<&Watch>) -> Duration {
-        self.wait_for(self.round_trip.max(watch.and_then(|it| it.rtt).unwrap_or_default()))
+        self.wait_for(self.round_trip.max(watch.and_then(|watch| watch.rtt).unwrap_or_default()))
     }
 
     fn wait_for(&self, round_trip: Duration) -> Duration {
@@ -156,7 +164,8 @@ impl Transport {
         answer.saturating_mul(3).min(contacts::BACKOFF_MAX)
     }
 
-    /// Returns the member that reaches the neighbours that this node does not, if there is one.
+    /// Returns the preferred helper: the member that reaches the neighbours which this node cannot
+    /// reach. There is none while all links work. [`Detours`] has the exact rule.
     pub(crate) fn bridge(&self, table: &Table) -> Option<NodeId> {
         let bridge = self.detours.bridge(table, self.cx.me.interval(), self.cx.now);
         bridge.filter(|_| self.cx.has(Safeguard::RandomHelpers))
@@ -222,7 +231,7 @@ impl Transport {
         self.contacts.take_unverified(addr, self.cx.now)
     }
 
-    /// A busy seed may pass the hello of a joining node on to another member.
+    /// Sends a hello. With `is_joiner`, a busy seed may hand this node over to another member.
     fn send_hello(&mut self, addr: SocketAddr, key: KeyId, is_joiner: bool) {
         let session = SessionId::from_bits(0); // not known yet
         let hello = Hello { cluster: self.cx.me.config().cluster.clone(), is_joiner };
@@ -245,7 +254,7 @@ impl Transport {
     /// Spreads a rumor: to all neighbours at the end of this input, but not back to `source`, and
     /// then on other messages for a while.
     pub(crate) fn spread(&mut self, rumor: Rumor, source: Option<NodeId>) {
-        // After that, the tables are compared anyway.
+        // A member that has missed the rumor until then gets it by comparing tables.
         let until = self.cx.after(timing::RUMOR_AGE);
         self.gossip.tell(News { rumor, sources: source.into_iter().collect() }, until);
     }
@@ -253,7 +262,8 @@ impl Transport {
     /// Spreads what is known about `id`, soon and together with other new members.
     pub(crate) fn announce(&mut self, id: NodeId, source: Option<NodeId>) {
         if let Some(earliest) = self.gossip.announce(id, source) {
-            // Neighbours that meet a new member at the same time need not both tell each other.
+            // The wait is random, so that two neighbours that learn of a new member at the same
+            // time need not both tell each other.
             let wait = self.cx.rng.part_of(timing::COLLECT.of(self.cx.me.interval()) * 2);
             self.cx.timers.set(Timer::Collect, earliest.max(self.cx.now) + wait);
         }

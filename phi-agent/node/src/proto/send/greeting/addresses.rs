@@ -1,8 +1,12 @@
-//! At most 512 new IP addresses get a hello or a challenge in any 5 s.
+//! Keeps a node from filling the kernel's neighbour (ARP) table with new addresses.
 //!
-//! If Linux's neighbour table is full, no program on the host can reach a new address. This limit
-//! keeps hosts that do not answer from filling it. A host that answers holds its entry for 20 to
-//! 50 s, so a subnet with more members than entries needs a larger table.
+//! When `web1` joins a subnet of 2,000 members, it wants to say hello to all of them. Linux needs
+//! an entry in its neighbour table for each. If that table is full, no program on `web1` can reach
+//! a new address.
+//!
+//! So at most 512 new IP addresses get a hello or a challenge in any 5 s. This limit keeps hosts
+//! that do not answer from filling the table. A host that answers holds its entry for 20 to 50 s,
+//! so a subnet with more members than entries needs a larger table.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::net::IpAddr;
@@ -12,17 +16,19 @@ use phi_core::Timestamp;
 
 use crate::proto::config::{Safeguards, SizeLimit};
 
-/// The entries of that table by default (`gc_thresh3`).
-const NEIGHBOUR_TABLE: SizeLimit = SizeLimit { usual: 1_024, shrunk: 32 };
+/// The entries that Linux's neighbour table has by default (`gc_thresh3`).
+const NEIGHBOUR_TABLE_ENTRIES: SizeLimit = SizeLimit { usual: 1_024, shrunk: 32 };
 
-/// How long an address counts.
+/// How long a contacted address counts against the limits below.
 pub(crate) const WINDOW: Duration = Duration::from_secs(5);
 
-/// The most addresses for hellos, and the most for challenges. Each has its own half, so that
+/// The most new addresses in one [`WINDOW`] for hellos, and the most for challenges. Together, they
+/// fill half of the neighbour table. The two limits are separate, so that a flood of
 /// unauthenticated peers cannot keep a node from its seeds.
-const HALF: SizeLimit = SizeLimit { usual: 256, shrunk: 28 };
+const ADDRESSES_PER_KIND: SizeLimit = SizeLimit { usual: 256, shrunk: 28 };
 
-/// The most addresses for the hellos of repair. The rest is left for seeds and neighbours.
+/// The most new addresses in one [`WINDOW`] for hellos that can wait, such as those to reported
+/// members. The rest of [`ADDRESSES_PER_KIND`] is left for seeds and neighbours.
 pub(crate) const REPAIR_MAX: SizeLimit = SizeLimit { usual: 224, shrunk: 16 };
 
 /// The addresses that were contacted lately.
@@ -30,8 +36,11 @@ pub(crate) const REPAIR_MAX: SizeLimit = SizeLimit { usual: 224, shrunk: 16 };
 pub(crate) struct Addresses {
     /// Says whether the limits are shrunk.
     safeguards: Safeguards,
+    /// All addresses in the two queues below.
     recent: BTreeSet<IpAddr>,
+    /// The addresses that got a hello, each with the time at which it stops counting.
     contacted: VecDeque<(Timestamp, IpAddr)>,
+    /// The addresses that got a challenge, each with the time at which it stops counting.
     challenged: VecDeque<(Timestamp, IpAddr)>,
 }
 
@@ -43,50 +52,62 @@ impl Addresses {
     /// Returns whether `ip` may get a hello now, and counts it.
     pub(crate) fn take_hello(&mut self, ip: IpAddr, now: Timestamp) -> bool {
         self.expire(now);
-        take(&mut self.contacted, self.safeguards.limit(HALF), &mut self.recent, ip, now)
+        take(
+            &mut self.contacted,
+            self.safeguards.limit(ADDRESSES_PER_KIND),
+            &mut self.recent,
+            ip,
+            now,
+        )
     }
 
     /// Returns whether `ip` may get a challenge now, and counts it.
     pub(crate) fn take_challenge(&mut self, ip: IpAddr, now: Timestamp) -> bool {
         self.expire(now);
-        take(&mut self.challenged, self.safeguards.limit(HALF), &mut self.recent, ip, now)
+        take(
+            &mut self.challenged,
+            self.safeguards.limit(ADDRESSES_PER_KIND),
+            &mut self.recent,
+            ip,
+            now,
+        )
     }
 
-    /// Records a handshake at `ip`. If all `members` fit into the neighbour table, a slower pace
-    /// would save no entry, so the address makes room for the next one. The row `form-1000` needs
-    /// that.
+    /// Records a completed handshake at `ip`. If all `members` fit into the neighbour table, a
+    /// slower pace would save no entry, so the address stops counting at once. The simulator's row
+    /// `form-1000` needs that.
     pub(crate) fn on_proven(&mut self, ip: IpAddr, members: usize) {
-        if members < self.safeguards.limit(NEIGHBOUR_TABLE) && self.recent.remove(&ip) {
+        if members < self.safeguards.limit(NEIGHBOUR_TABLE_ENTRIES) && self.recent.remove(&ip) {
             self.contacted.retain(|(_, other)| *other != ip);
             self.challenged.retain(|(_, other)| *other != ip);
         }
     }
 
-    /// Returns when repair may say hello at one more address.
+    /// Returns when the next hello that can wait may go to a new address.
     pub(crate) fn free_at(&self, now: Timestamp) -> Timestamp {
         let blocking = self.contacted.iter().rev().nth(self.safeguards.limit(REPAIR_MAX) - 1);
         blocking.map_or(now, |(until, _)| now.max(*until))
     }
 
     fn expire(&mut self, now: Timestamp) {
-        for half in [&mut self.contacted, &mut self.challenged] {
-            while let Some((_, ip)) = half.front().filter(|(until, _)| *until <= now) {
+        for queue in [&mut self.contacted, &mut self.challenged] {
+            while let Some((_, ip)) = queue.front().filter(|(until, _)| *until <= now) {
                 self.recent.remove(ip);
-                half.pop_front();
+                queue.pop_front();
             }
         }
     }
 }
 
 fn take(
-    half: &mut VecDeque<(Timestamp, IpAddr)>,
+    queue: &mut VecDeque<(Timestamp, IpAddr)>,
     room: usize,
     recent: &mut BTreeSet<IpAddr>,
     ip: IpAddr,
     now: Timestamp,
 ) -> bool {
-    if half.len() < room && recent.insert(ip) {
-        half.push_back((now + WINDOW, ip));
+    if queue.len() < room && recent.insert(ip) {
+        queue.push_back((now + WINDOW, ip));
     }
     recent.contains(&ip)
 }
@@ -96,7 +117,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_handshake_frees_its_place_only_if_all_members_fit_into_the_neighbour_table() {
+    fn a_handshake_makes_room_only_if_all_members_fit_into_the_neighbour_table() {
         for (members, expected) in [(1_023, 999), (1_024, 256)] {
             let mut addresses = Addresses::default();
             let contacted = (0..999_u32).filter(|number| {

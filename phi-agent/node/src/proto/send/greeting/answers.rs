@@ -1,16 +1,22 @@
-//! Whether a seed answers the hellos of this node. People see it; no rule depends on it.
+//! Tells the operator whether a seed answers the hellos of this node. No rule depends on it.
+//!
+//! If `web3` cannot join, its operator needs to know whether the seed `db1` is silent, or whether
+//! its host refuses the port because no agent runs there. One lost datagram or a restart of `db1`
+//! should cause no report. So the state of a seed changes only after several hellos in a row.
 
 use crate::proto::io::SeedState;
 
-/// Hellos in a row without an answer, after which a seed counts as silent. They take 1.4 s.
-const SILENT: u8 = 3;
+/// Unanswered hellos in a row, after which a seed is reported as silent. They take 1.4 s. With
+/// fewer, a lost datagram could cause a report.
+const HELLOS_UNTIL_SILENT: u8 = 3;
 
-/// The same for one that refused before. By then, the hellos are five seconds apart.
-const SILENT_AFTER_REFUSAL: u8 = 1;
+/// Unanswered hellos after which a seed that refused before is reported as silent. One is enough,
+/// because the hellos are five seconds apart by then.
+const HELLOS_UNTIL_SILENT_AFTER_REFUSAL: u8 = 1;
 
-/// Refusals in a row, after which a seed counts as one that refuses. Two hosts may restart their
-/// agents at the same time.
-const REFUSED: u8 = 3;
+/// ICMP refusals in a row, after which a seed is reported as refusing. A single one says little,
+/// because this host and the seed may restart their agents at the same time.
+const REFUSALS_UNTIL_REPORTED: u8 = 3;
 
 /// What came back from one seed.
 #[derive(Clone, Copy, Debug, Default)]
@@ -19,9 +25,9 @@ pub(crate) struct Answers {
     unanswered: u8,
     /// Refusals since the last answer.
     refusals: u8,
-    /// The last thing that came back. `None` before the first one.
+    /// Whether the last reply was an answer or a refusal. `None` before the first reply.
     last: Option<SeedState>,
-    /// What the driver knows.
+    /// The state that was last reported to the driver.
     last_reported: Option<SeedState>,
 }
 
@@ -40,14 +46,15 @@ impl Answers {
     /// Returns what the seed does, if that has changed since the last call.
     pub(super) fn take_change(&mut self, is_member: bool) -> Option<SeedState> {
         let refused = self.last == Some(SeedState::Refuses);
-        let silent = if refused { SILENT_AFTER_REFUSAL } else { SILENT };
+        let silent = if refused { HELLOS_UNTIL_SILENT_AFTER_REFUSAL } else { HELLOS_UNTIL_SILENT };
         // The last hello can still be answered.
         let state = match self.last {
             _ if is_member => Some(SeedState::Answers),
             _ if self.unanswered > silent => Some(SeedState::Silent),
             // A seed that was silent has not just restarted its agent.
             Some(SeedState::Refuses)
-                if self.refusals < REFUSED && self.last_reported != Some(SeedState::Silent) =>
+                if self.refusals < REFUSALS_UNTIL_REPORTED
+                    && self.last_reported != Some(SeedState::Silent) =>
             {
                 self.last_reported
             }
@@ -73,7 +80,7 @@ mod tests {
             (0..count).for_each(|_| answers.on_hello());
             answers.take_change(false)
         };
-        assert_eq!(after_hellos(&mut answers, SILENT), None);
+        assert_eq!(after_hellos(&mut answers, HELLOS_UNTIL_SILENT), None);
         assert_eq!(after_hellos(&mut answers, 1), Some(SeedState::Silent));
         assert_eq!(after_hellos(&mut answers, 9), None);
         let after = |answers: &mut Answers, state| {

@@ -1,12 +1,15 @@
-//! Addresses where this node says hello: seeds always, all others only while they may answer.
+//! Keeps the addresses at which this node says hello, and decides when to retry or give up.
+//!
+//! `web3` must keep trying its seed `db1` forever, so that a partition can heal. But if `db1`
+//! reports a member at 10.0.0.9, that may be a lie, and `web3` must not flood that host. So each
+//! address has a [`Purpose`], which decides how long it is tried.
 //!
 //! ```text
 //! first hello at once, then after 0.2 s · 2ⁿ ± 15 %, at most 5 s apart
 //! once a hello is answered, at most 1 s apart, until the handshake is finished
 //! ```
 //!
-//! An address that has never answered gets at most ten hellos, and nothing else. So no lie makes
-//! this node flood a host that is not a member.
+//! Except for a seed, an address that has never answered gets at most ten hellos, and nothing else.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,43 +22,49 @@ use crate::proto::config::MembersMax;
 use crate::proto::io::SeedState;
 use crate::proto::rng::Rng;
 
-/// The most addresses at a time. Seeds always find room.
+/// The most addresses at a time: one for each member of the largest cluster. It bounds the memory
+/// that reports of invented members can take. Seeds always find room.
 const CONTACTS_MAX: usize = MembersMax::MAX;
 
 /// The wait after the first hello. It is longer than a round trip on nearly all networks.
 pub(crate) const BACKOFF_FIRST: Duration = Duration::from_millis(200);
 
-/// The longest wait. A partition that heals is noticed within this time.
+/// The longest wait between two hellos. A partition that heals is noticed within this time.
 pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
 
-/// Hellos in a row that may stay without an answer, except at a seed. They take half a minute.
-const HELLOS_MAX: u32 = 10;
+/// Unanswered hellos in a row, after which an address is given up unless it is a seed. They take
+/// half a minute. The limit keeps a lie from making this node flood a host that is no member.
+const UNANSWERED_HELLOS_MAX: u32 = 10;
 
-/// The longest wait for an address that has begun a handshake. It has an agent, so the link is
-/// probably lossy.
+/// The longest wait between two hellos to an address that has answered, but has not finished the
+/// handshake. An agent runs there, so the link is probably lossy.
 pub(super) const BACKOFF_LOSSY: Duration = Duration::from_secs(1);
 
-/// How often an unfinished handshake is retried at that pace. With 40 % loss, only one handshake in
-/// eight is completed.
-const RETRIES_MAX: u8 = 60;
+/// How often an unfinished handshake is retried at the pace of [`BACKOFF_LOSSY`]. It takes many
+/// tries, because with 40 % loss, only one handshake in eight is completed.
+const HANDSHAKE_RETRIES_MAX: u8 = 60;
 
-/// Hellos without an answer after which an address seems to have no process.
-const HELLOS_SEVERAL: u32 = 3;
+/// Unanswered hellos after which other rules assume that no agent is reachable at an address. They
+/// need not wait the half minute until the address is given up.
+const HELLOS_UNTIL_SILENT: u32 = 3;
 
-/// How long an introduction counts. A real member is named again, because the tables differ.
-const INTRODUCED_FOR: Duration = Duration::from_secs(20);
+/// How long a reported address is tried after the last report of it. A real member is reported
+/// again and again, because the tables differ until this node has added it.
+const INTRODUCTION_LIFETIME: Duration = Duration::from_secs(20);
 
-/// How long a silent address is remembered, so that it gets no more hellos.
-const SILENT_FOR: Duration = Duration::from_hours(1);
+/// How long a full table keeps an address after its last hello. If a silent address were forgotten
+/// sooner, the next report of it would earn it ten more hellos.
+const SILENT_ADDRESS_MEMORY: Duration = Duration::from_hours(1);
 
 /// Why an address is tried, in rising order of importance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(crate) enum Purpose {
-    /// A seed got a Hello from there.
+    /// A busy seed got a Hello from this address, and has asked this node to answer. The address
+    /// may be forged.
     Unproven,
-    /// Another member says that there is one.
+    /// Another member reports a member at this address.
     Introduced,
-    /// A member was there before this process began.
+    /// A member was at this address before this process began.
     Remembered,
     /// It is a seed: the user named it.
     Seed,
@@ -77,8 +86,9 @@ struct Contact {
     reason: Purpose,
     /// Hellos without an answer.
     hellos: u32,
+    /// When the last hello was sent, or else when the address was added.
     last: Timestamp,
-    /// When it was named last.
+    /// When the address was last reported or configured.
     named: Timestamp,
     /// Whether the last hello may still be answered.
     is_open: bool,
@@ -87,22 +97,24 @@ struct Contact {
     has_answered: bool,
     /// Set from its first answer until it accepts or refuses this node.
     retries_left: Option<u8>,
+    /// Whether the address waits for the budget.
     is_waiting: bool,
 }
 
 impl Contact {
-    fn is_silent(&self) -> bool {
-        self.hellos >= HELLOS_MAX && self.reason != Purpose::Seed && !self.is_retrying()
+    fn is_given_up(&self) -> bool {
+        self.hellos >= UNANSWERED_HELLOS_MAX && self.reason != Purpose::Seed && !self.is_retrying()
     }
 
     fn is_retrying(&self) -> bool {
-        // A stranger can forge both the Hello and the Challenge of an unproven address.
+        // An unauthenticated peer can forge both the Hello and the Challenge of an unproven
+        // address.
         self.reason != Purpose::Unproven && self.retries_left.is_some_and(|left| left > 0)
     }
 
     /// Returns how long to wait for an answer to the last hello.
     fn wait(&self) -> Duration {
-        // The maximum is reached after five, so more doublings would only overflow.
+        // The longest wait is reached after five doublings. Many more would overflow.
         let doublings = self.hellos.saturating_sub(1).min(8);
         let longest = if self.is_retrying() { BACKOFF_LOSSY } else { BACKOFF_MAX };
         (BACKOFF_FIRST * (1 << doublings)).min(longest)
@@ -114,20 +126,20 @@ impl Contacts {
     /// A full table ignores addresses that are not seeds.
     pub(crate) fn add(&mut self, addr: SocketAddr, reason: Purpose, now: Timestamp) -> bool {
         if let Some(known) = self.by_addr.get_mut(&addr) {
-            let was_silent = known.is_silent();
+            let was_given_up = known.is_given_up();
             (known.reason, known.named) = (known.reason.max(reason), now);
             // An address that has answered is slow, not silent. Each answer earns one more hello.
-            if was_silent && std::mem::take(&mut known.has_answered) {
-                known.hellos = HELLOS_MAX - 1;
+            if was_given_up && std::mem::take(&mut known.has_answered) {
+                known.hellos = UNANSWERED_HELLOS_MAX - 1;
             }
-            return was_silent && !known.is_silent();
+            return was_given_up && !known.is_given_up();
         }
         if self.by_addr.len() >= CONTACTS_MAX && reason != Purpose::Seed {
             if reason <= Purpose::Introduced && now < self.full_until {
                 return false;
             }
             let is_old = |contact: &Contact| {
-                contact.reason != Purpose::Seed && contact.last + SILENT_FOR < now
+                contact.reason != Purpose::Seed && contact.last + SILENT_ADDRESS_MEMORY < now
             };
             let spare =
                 |(_, contact): &(&SocketAddr, &Contact)| contact.reason < reason || is_old(contact);
@@ -156,7 +168,10 @@ impl Contacts {
 
     /// Lets `addr` wait for its next hello, unless it has been silent for too long.
     pub(crate) fn enqueue(&mut self, addr: SocketAddr) {
-        let contact = self.by_addr.get_mut(&addr).filter(|it| !it.is_silent() && !it.is_waiting);
+        let contact = self
+            .by_addr
+            .get_mut(&addr)
+            .filter(|contact| !contact.is_given_up() && !contact.is_waiting);
         let Some(contact) = contact else { return };
         contact.is_waiting = true;
         let [first, again] = &mut self.waiting;
@@ -167,11 +182,12 @@ impl Contacts {
         }
     }
 
-    /// Returns whether no member has named `addr` for a while. If it has got no hello, it is
-    /// forgotten.
+    /// Returns whether `addr` is only known from reports, and the last one is too old. Such an
+    /// address is forgotten if it has got no hello yet.
     pub(crate) fn expire(&mut self, addr: SocketAddr, now: Timestamp) -> bool {
-        let is_old =
-            |it: &&Contact| it.reason == Purpose::Introduced && now >= it.named + INTRODUCED_FOR;
+        let is_old = |contact: &&Contact| {
+            contact.reason == Purpose::Introduced && now >= contact.named + INTRODUCTION_LIFETIME
+        };
         let Some(contact) = self.by_addr.get(&addr).filter(is_old) else { return false };
         if contact.hellos == 0 {
             self.by_addr.remove(&addr);
@@ -193,11 +209,11 @@ impl Contacts {
 
     /// Returns why this address is tried, unless it has been silent for too long.
     pub(crate) fn reason(&self, addr: SocketAddr) -> Option<Purpose> {
-        let contact = self.by_addr.get(&addr).filter(|contact| !contact.is_silent())?;
+        let contact = self.by_addr.get(&addr).filter(|contact| !contact.is_given_up())?;
         Some(contact.reason)
     }
 
-    /// Returns whether this address is a seed, or was one of a member before this process began.
+    /// Returns whether this address is a seed, or a member was there before this process began.
     pub(crate) fn is_named_by_user(&self, addr: SocketAddr) -> bool {
         self.by_addr.get(&addr).is_some_and(|contact| contact.reason > Purpose::Introduced)
     }
@@ -208,7 +224,10 @@ impl Contacts {
 
     /// Returns all seeds.
     pub(crate) fn seeds(&self) -> impl Iterator<Item = SocketAddr> {
-        self.by_addr.iter().filter(|(_, it)| it.reason == Purpose::Seed).map(|(addr, _)| *addr)
+        self.by_addr
+            .iter()
+            .filter(|(_, contact)| contact.reason == Purpose::Seed)
+            .map(|(addr, _)| *addr)
     }
 
     /// Returns whether any hello to this address was answered.
@@ -218,7 +237,7 @@ impl Contacts {
 
     /// Removes and returns the addresses at which members were before this process began.
     pub(crate) fn take_remembered(&mut self) -> Vec<SocketAddr> {
-        let all = self.by_addr.iter().filter(|(_, it)| it.reason == Purpose::Remembered);
+        let all = self.by_addr.iter().filter(|(_, contact)| contact.reason == Purpose::Remembered);
         let all: Vec<SocketAddr> = all.map(|(addr, _)| *addr).collect();
         self.by_addr.retain(|_, contact| contact.reason != Purpose::Remembered);
         all
@@ -234,12 +253,12 @@ impl Contacts {
 
     /// Returns whether this address has left several hellos without an answer.
     pub(crate) fn is_silent(&self, addr: SocketAddr) -> bool {
-        self.by_addr.get(&addr).is_some_and(|contact| contact.hellos >= HELLOS_SEVERAL)
+        self.by_addr.get(&addr).is_some_and(|contact| contact.hellos >= HELLOS_UNTIL_SILENT)
     }
 
     /// Returns whether this address has had all the hellos that it gets without an answer.
     pub(crate) fn is_given_up(&self, addr: SocketAddr) -> bool {
-        self.by_addr.get(&addr).is_some_and(Contact::is_silent)
+        self.by_addr.get(&addr).is_some_and(Contact::is_given_up)
     }
 
     /// Returns whether the handshake at this address is unfinished, and has retries left.
@@ -253,7 +272,8 @@ impl Contacts {
         if !self.by_addr.contains_key(&addr) {
             self.add(addr, Purpose::Introduced, now);
         }
-        let contact = self.by_addr.get_mut(&addr).filter(|contact| contact.hellos < HELLOS_MAX);
+        let contact =
+            self.by_addr.get_mut(&addr).filter(|contact| contact.hellos < UNANSWERED_HELLOS_MAX);
         let Some(contact) = contact else { return false };
         (contact.hellos, contact.last) = (contact.hellos + 1, now);
         true
@@ -269,8 +289,8 @@ impl Contacts {
         }
     }
 
-    /// Records that a member has proved that it is at this address. Returns how long to wait before
-    /// the next look. Only seeds get one.
+    /// Records that a member has completed a handshake at this address. For a seed, returns how
+    /// long to wait before checking that the member is still there. Any other address is forgotten.
     pub(crate) fn on_settled(&mut self, addr: SocketAddr) -> Option<Duration> {
         let contact = self.by_addr.get_mut(&addr)?;
         if contact.reason == Purpose::Seed {
@@ -321,20 +341,20 @@ impl Contacts {
         let is_answer = std::mem::take(&mut contact.is_open);
         if is_answer {
             contact.has_answered = true;
-            contact.retries_left.get_or_insert(RETRIES_MAX);
+            contact.retries_left.get_or_insert(HANDSHAKE_RETRIES_MAX);
             contact.answers.on_answer(SeedState::Answers);
         }
         is_answer
     }
 
-    /// Records that the agent at `addr` refuses this node.
+    /// Records that the agent at `addr` has answered with `Refused`, which ends the quick retries.
     pub(crate) fn on_refused(&mut self, addr: SocketAddr) {
         if let Some(contact) = self.by_addr.get_mut(&addr) {
             contact.retries_left = None;
         }
     }
 
-    /// Records that no process listens at `addr`.
+    /// Records an ICMP "port unreachable" from `addr`: no process listens there.
     pub(crate) fn on_refusal(&mut self, addr: SocketAddr) {
         if let Some(contact) = self.by_addr.get_mut(&addr) {
             contact.answers.on_answer(SeedState::Refuses);
@@ -424,7 +444,7 @@ mod tests {
         assert!(!contacts.add(addr(500), Purpose::Seed, NOW), "known, for a better reason now");
         assert_eq!(start_handshake(&mut contacts, addr(500)).len(), 100);
         start_handshake(&mut contacts, addr(1));
-        let later = NOW + SILENT_FOR * 2;
+        let later = NOW + SILENT_ADDRESS_MEMORY * 2;
         assert!(!contacts.add(addr(50_000), Purpose::Introduced, NOW));
         assert!(contacts.add(addr(50_000), Purpose::Introduced, later));
         assert!(!contacts.is_silent(addr(1)), "forgotten");

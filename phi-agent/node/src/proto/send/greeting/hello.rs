@@ -1,4 +1,10 @@
-//! Saying hello: at seeds always, and for a while where members are said to be.
+//! Sends the hellos that begin handshakes, and sets the timers that repeat them.
+//!
+//! `web3` starts with the seed `db1`, and soon learns the addresses of 1,000 members. `db1` and the
+//! addresses that `web3` saved in its last run get a hello at once. The reported addresses are too
+//! many for that, so they wait in a queue until the budget for repair has room.
+//!
+//! [`contacts`](super::contacts) decides how often each address is tried.
 
 use std::net::SocketAddr;
 
@@ -11,6 +17,7 @@ use crate::proto::send::transport::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::Table;
 
+/// Uses these seeds from now on, and says hello to those that are new.
 pub(crate) fn on_seeds(seeds: &[SocketAddr], table: &Table, net: &mut Transport) {
     let seeds = seeds.get(..SEEDS_MAX).unwrap_or(seeds);
     net.contacts.keep_seeds(seeds);
@@ -26,8 +33,8 @@ pub(crate) fn contact(addr: SocketAddr, reason: Purpose, table: &Table, net: &mu
     }
 }
 
-/// Returns whether a seed has accepted this node. The member behind a floating address may have
-/// finished the handshake from its own.
+/// Returns whether a seed has accepted this node. If the seed is a floating address, the member
+/// behind it may have finished the handshake from its own address, so an answer is enough.
 pub(crate) fn has_joined_at_seed(table: &Table, net: &Transport) -> bool {
     let refuses = |seed| net.refusals.iter().any(|(by, _)| by == seed);
     let accepts = |seed| net.contacts.has_answered(seed) && !refuses(seed);
@@ -41,7 +48,8 @@ pub(crate) fn begin_again(net: &mut Transport) {
     }
 }
 
-/// Says hello where another member says that there is one, as soon as the budget allows.
+/// Queues a hello to `addr`, where another member reports a member. It is sent as soon as the
+/// budget allows.
 pub(crate) fn visit(addr: SocketAddr, net: &mut Transport) {
     net.contacts.add(addr, Purpose::Introduced, net.cx.now);
     if !net.cx.timers.contains(Timer::Contact(addr)) {
@@ -50,12 +58,12 @@ pub(crate) fn visit(addr: SocketAddr, net: &mut Transport) {
 }
 
 /// Says hello at `addr` now, and does not repeat that. Returns false if no answer can be expected,
-/// because the address has been silent or belongs to a member that this node has met.
+/// because the address has been silent, or a member has already completed a handshake there.
 pub(crate) fn try_once(addr: SocketAddr, table: &Table, net: &mut Transport) -> bool {
     if table.is_established_at(addr) || net.contacts.is_silent(addr) {
         return false;
     }
-    // Otherwise a hello is on its way already, as to a seed.
+    // If the address has just got a hello, as a seed may have, that one is enough.
     if net.contacts.may_send_hello(addr, BACKOFF_FIRST, net.cx.now) {
         net.start_handshake(addr);
     }
@@ -126,15 +134,16 @@ pub(crate) fn on_established(addr: SocketAddr, table: &Table, net: &mut Transpor
     report(addr, table, net);
 }
 
-/// Records that `addr` leads to a member that this node reaches elsewhere. A seed is asked again
-/// later, because it may lead to another one then.
+/// Records that `addr` leads to a member that this node reaches at another address. A seed is tried
+/// again later, because it may lead to another member by then.
 pub(crate) fn on_alias(addr: SocketAddr, table: &Table, net: &mut Transport) {
     on_established(addr, table, net);
     net.refusals.remove(addr);
     net.cx.timers.reset(Timer::Contact(addr), net.cx.now + BACKOFF_MAX);
 }
 
-/// Says hello at `addr` if this node has met no member there, and sets when to look again.
+/// Says hello at `addr` unless a member has completed a handshake there, and sets the timer for the
+/// next try.
 fn say_hello(addr: SocketAddr, table: &Table, net: &mut Transport) {
     let Some(reason) = net.contacts.reason(addr) else { return };
     net.cx.timers.cancel(Timer::Handshake(addr));
@@ -143,8 +152,9 @@ fn say_hello(addr: SocketAddr, table: &Table, net: &mut Transport) {
         net.contacts.on_settled(addr)
     } else {
         let backoff = net.start_handshake(addr);
-        // During the join storm, the members' hellos to a silent seed are spread over what is left
-        // of it. Otherwise half of the runs of the row `busier-seeds-100` get no full view.
+        // While a whole fleet starts, the members' hellos to a silent seed are spread over the rest
+        // of the join storm. Without that, half of the runs of the simulator's row
+        // `busier-seeds-100` get no full view.
         let left = storm::ends_at(addr, table, net).saturating_since(net.cx.now);
         let is_spread = net.contacts.is_silent(addr) && left > backoff.into();
         Some(if is_spread { net.cx.rng.part_of(left.into()).max(backoff) } else { backoff })
@@ -158,7 +168,7 @@ fn say_hello(addr: SocketAddr, table: &Table, net: &mut Transport) {
 
 /// Tells the driver whether the seed at `addr` answers, if that has changed.
 pub(crate) fn report(addr: SocketAddr, table: &Table, net: &mut Transport) {
-    // The state of a member tells more than its silence: it may only be away.
+    // A seed that is a member is not reported as silent. Its state says more: it may only be away.
     let member = table.at(addr).and_then(|id| table.get(id));
     let is_member = member.is_some_and(|member| member.state.liveness != Liveness::Left);
     // A seed at which others reach this node is this node. NAT may not lead its own hellos back.

@@ -1,4 +1,9 @@
-//! Has this node joined? All layers ask [`Join`], and none keeps an answer of its own.
+//! Decides whether this node has joined. All layers ask [`Join`], and none keeps its own answer.
+//!
+//! After its handshake with the seed `db1`, `web3` knows one member of perhaps 1,000. It must not
+//! draw conclusions from so small a table, such as that an unlisted member is gone. So `web3` is
+//! *steady* only when it has read the tables of a few members, and a neighbour has *agreed*: a
+//! heartbeat has shown the same digest of the table as its own.
 //!
 //! ```text
 //!              a table is read              enough are read, and a neighbour has agreed
@@ -26,20 +31,23 @@ use crate::proto::timing;
 
 /// The tables that the initial sync reads. Each entry needs two sources, and one of the members
 /// may have started just before this node.
-const TABLES: usize = 3;
+const TABLES_TO_READ: usize = 3;
 
-/// How many intervals a small table must not grow until it counts as complete without an agreement.
+/// Intervals without growth after which a small table counts as complete, although no neighbour has
+/// agreed. While members keep coming and going, an agreement may never happen.
 const QUIET_INTERVALS: u32 = 3;
 
-/// How much longer the join storm lasts for each member that may have started with this node.
+/// How much longer the join storm lasts for each known member. All of them may have started with
+/// this node, and each one keeps the seeds busy for a while.
 const STORM_PER_MEMBER: Duration = Duration::from_millis(500);
 
 /// How far this node has come since its start, or since it was last isolated.
 #[derive(Debug)]
 pub(crate) struct Join {
     phase: Phase,
+    /// When this node started, or was last reconnected.
     began: Timestamp,
-    /// Whether this node has met a member that was already running then.
+    /// Whether this node has completed a handshake with a member that was running before `began`.
     is_latecomer: bool,
     /// When a neighbour last had the same table. That can happen in any phase.
     agreed_at: Option<Timestamp>,
@@ -93,7 +101,7 @@ impl Join {
             Phase::Seeking => self.enter(Phase::Syncing { sources: BTreeSet::from([source]) }),
             Phase::Syncing { sources } | Phase::Steady { sources } => {
                 sources.insert(source);
-                debug_assert!(sources.len() <= TABLES);
+                debug_assert!(sources.len() <= TABLES_TO_READ);
             }
         }
     }
@@ -112,7 +120,7 @@ impl Join {
         self.agreed_at = Some(now);
     }
 
-    /// Draws the conclusions from the members that this node has met so far.
+    /// Updates the phase, and finds out whether the cluster was running before this node.
     pub(crate) fn review(&mut self, table: &Table, cx: &Context) {
         if !self.is_steady() && !self.is_latecomer {
             // Members that start together may be an interval apart.
@@ -129,7 +137,8 @@ impl Join {
             Phase::Syncing { sources } if is_complete => {
                 Phase::Steady { sources: std::mem::take(sources) }
             }
-            // The first members that this node met may have been as new as itself.
+            // The cluster has grown. The first tables may have come from members that were as new
+            // as this node.
             Phase::Steady { sources } if !is_complete => {
                 Phase::Syncing { sources: std::mem::take(sources) }
             }
@@ -141,7 +150,8 @@ impl Join {
     /// Returns whether the initial sync has all that so many `present` members can give. The phase
     /// follows that only with the next beat.
     pub(crate) fn is_complete(&self, present: usize) -> bool {
-        self.has_agreed() && self.sources().is_some_and(|read| read.len() >= present.min(TABLES))
+        self.has_agreed()
+            && self.sources().is_some_and(|read| read.len() >= present.min(TABLES_TO_READ))
     }
 
     /// Starts over, because members may have come and gone while this node was isolated.
@@ -164,7 +174,7 @@ impl Join {
 
     /// Returns whether the initial sync can use more tables.
     pub(crate) fn wants_tables(&self) -> bool {
-        self.sources().is_none_or(|sources| sources.len() < TABLES)
+        self.sources().is_none_or(|sources| sources.len() < TABLES_TO_READ)
     }
 
     /// Returns whether the initial sync can use the table of `id`.
@@ -184,8 +194,8 @@ impl Join {
         self.agreed_at.is_some()
     }
 
-    /// Returns whether a neighbour has had it lately. Tables differ all the time while members
-    /// pour in.
+    /// Returns whether a neighbour has lately had the same table. Tables differ all the time while
+    /// many members join.
     pub(crate) fn has_agreed_lately(&self, cx: &Context) -> bool {
         self.agreed_at > Some(cx.now - timing::RUMOR_AGE.of(cx.me.interval()))
     }

@@ -1,4 +1,8 @@
-//! Keys that others use and this node lacks, for the operator who has to copy them.
+//! Remembers the keys that other agents use and this node lacks, for the operator.
+//!
+//! If you add a new key on `db1` and forget `web1`, then `web1` cannot open the datagrams that
+//! `db1` seals with it. So `web1` notes the id of that key and its sender, and `phi` can say which
+//! key must be copied from where.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;
@@ -8,11 +12,13 @@ use phi_core::Timestamp;
 
 use crate::ident::KeyId;
 
-/// The most keys that are remembered.
+/// The most pairs of key and sender that are remembered. Any host can send any key id, so the list
+/// must be bounded. A further pair evicts the oldest.
 const KEYS_MAX: usize = 8;
 
-/// A key that no datagram has had for so long is out of use. If it returns, its time begins again.
-const UNUSED: Duration = Duration::from_mins(10);
+/// A key that no datagram has had for this long is out of use. If it returns, its age begins again,
+/// so that a new fault is not reported as an old one.
+const UNUSED_AFTER: Duration = Duration::from_mins(10);
 
 /// A key that this node lacks. Anyone can send any id, so it shows no more than that.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -28,8 +34,8 @@ pub struct UnknownKey {
     pub last: Timestamp,
     /// Since when this key has been in use, by any sender.
     pub since: Timestamp,
-    /// Since when this sender has tried in vain to meet this node. A member that it has met still
-    /// shares another key with it.
+    /// Since when this sender has tried in vain to complete a handshake. It is `None` for a member
+    /// that has completed one, and so still shares another key with this node.
     pub refused_since: Option<Timestamp>,
 }
 
@@ -46,12 +52,13 @@ impl UnknownKeys {
         is_established: bool,
         now: Timestamp,
     ) {
-        // In a large cluster, the senders of one key push each other out. So they share the time.
-        let is_in_use = |key: &UnknownKey| now < key.last + UNUSED;
+        // In a large cluster, the senders of one key evict each other from the list. So each takes
+        // over `since` from the last sender of that key.
+        let is_in_use = |key: &UnknownKey| now < key.last + UNUSED_AFTER;
         let last_use = self.0.iter().rfind(|key| key.id == id);
         let since = last_use.copied().filter(is_in_use).map_or(now, |key| key.since);
-        let place = self.0.iter().position(|key| key.id == id && key.from == from);
-        let known = place.and_then(|place| self.0.remove(place));
+        let index = self.0.iter().position(|key| key.id == id && key.from == from);
+        let known = index.and_then(|index| self.0.remove(index));
         let count = known.map_or(0, |key| key.count) + 1;
         let refused_before = known.filter(is_in_use).and_then(|key| key.refused_since);
         let refused_since = (!is_established).then(|| refused_before.unwrap_or(now));
@@ -70,7 +77,7 @@ impl UnknownKeys {
         self.0.retain(|key| is_unknown(key.id));
     }
 
-    /// Records that this node has met a member at `addr`, under a key that both have.
+    /// Records a handshake with the member at `addr`, under a key that both have.
     pub(crate) fn on_met(&mut self, addr: SocketAddr) {
         self.0.retain(|key| key.from != addr);
     }

@@ -1,4 +1,8 @@
-//! Which agents refuse this node, and why. People see it; no rule depends on it.
+//! Remembers which agents refuse this node, and why, so that the operator can see it.
+//!
+//! If `web3` has another cluster name than its seed `db1`, then `db1` refuses each of its
+//! handshakes, every few seconds. The operator should get one report with the reason, which stands
+//! until `db1` accepts `web3`.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -8,11 +12,11 @@ use phi_core::Timestamp;
 
 use crate::wire::Refusal;
 
-/// The most refusals that are remembered.
+/// The most agents whose refusal is remembered, so that a flood of refusals takes bounded memory.
 const REFUSALS_MAX: usize = 64;
 
-/// An agent of another version repeats its handshake every few seconds. After so long without one,
-/// it has stopped or was upgraded.
+/// How long a mismatch of versions is shown. An agent of another version repeats its handshake
+/// every few seconds. After this long without one, it has stopped or was upgraded.
 const MISMATCH_SHOWN_FOR: Duration = Duration::from_mins(1);
 
 /// The last refusal of each agent that has not accepted this node since.
@@ -43,8 +47,8 @@ impl Refusals {
         self.by.iter().map(|(by, (reason, _))| (*by, *reason))
     }
 
-    /// Returns whether the agent at `by` has lately shown that it has no version in common with this
-    /// one.
+    /// Returns whether the agent at `by` has lately shown that it has no version in common with
+    /// this node.
     pub(crate) fn is_fresh_mismatch(&self, by: SocketAddr, now: Timestamp) -> bool {
         self.by.get(&by).is_some_and(|(reason, at)| {
             let is_mismatch = matches!(reason, Refusal::OlderProtocol | Refusal::NewerProtocol);

@@ -1,10 +1,14 @@
-//! The join storm at the seeds: when a fleet starts, all its members contact the same few at once.
+//! Relieves the seeds in a *join storm*: when a fleet starts, all its hosts contact the same few.
 //!
-//! To join through a seed that is behind, a joining node must get a Hello, a Join and a Pull
-//! through its full socket. So the seed passes the joining node on to a member that has time, which
-//! takes only the Hello. Members that have joined leave the seed alone until the join storm is
-//! over. Without either rule, the row `busier-seeds-100` has false positives, and never gets a full
-//! view.
+//! Suppose that 1,000 hosts boot at once, and the socket of their seed `db1` overflows. To join
+//! through `db1`, `web7` would have to get a Hello, a Join and a Pull through that socket. Two
+//! rules help:
+//!
+//! - `db1` hands `web7` over to a member that has time. Only the Hello must then reach `db1`.
+//! - Members that have joined leave a silent `db1` alone until the join storm is over.
+//!
+//! Without either rule, the simulator's row `busier-seeds-100` has false positives, and never gets
+//! a full view.
 //!
 //! ```text
 //! joiner ── Hello ──▶ seed ── Introduction ──▶ member ── Hello ──▶ joiner
@@ -27,8 +31,9 @@ use crate::proto::wait::{Wait, WaitReason};
 use crate::proto::watch::Watch;
 use crate::wire::{Introduction, Message};
 
-/// A joining node is passed on only once in this time. More of its Hellos wait in the socket.
-const INTRODUCED_FOR: Duration = Duration::from_secs(30);
+/// A joining node is handed over only once in this time. More of its Hellos are probably waiting in
+/// the socket, and each would cause another introduction.
+const HANDOVER_SPACING: Duration = Duration::from_secs(30);
 
 /// Returns until when it is normal that the process at `addr` does not answer this node.
 pub(crate) fn ends_at(addr: SocketAddr, table: &Table, net: &Transport) -> Timestamp {
@@ -42,14 +47,19 @@ pub(crate) fn ends_at(addr: SocketAddr, table: &Table, net: &Transport) -> Times
 ///
 /// If its host dies meanwhile, its silence timeout starts only then. An ICMP refusal or another
 /// observer's accusation ends the exemption early.
-pub(crate) fn spared_until(it: &Member, watch: &Watch, table: &Table, net: &Transport) -> Wait {
+pub(crate) fn spared_until(
+    neighbour: &Member,
+    watch: &Watch,
+    table: &Table,
+    net: &Transport,
+) -> Wait {
     // Without a table, this node cannot tell how large the join storm is, or who watches whom. The
     // test `a_node_without_a_table_spares_any_neighbour_with_a_backlog` needs that.
     if net.join.is_seeking() && !watch.backlog().is_zero() {
         let longest = timing::JOIN_STORM_MAX.of(net.cx.me.interval());
         return Wait::lasting(longest, net.cx.started(), WaitReason::NoTable);
     }
-    Wait { until: ends_at(it.path.source, table, net), reason: WaitReason::JoinStorm }
+    Wait { until: ends_at(neighbour.path.source, table, net), reason: WaitReason::JoinStorm }
 }
 
 /// Handles the Hello of a node that wants to join `cluster`. Returns whether another member was
@@ -69,14 +79,15 @@ pub(crate) fn pass_on(
     {
         return false;
     }
-    // The other seeds have the same crowd at their door.
-    let has_time = |it: &Member| it.is_established() && !net.contacts.is_seed(it.path.source);
+    // The other seeds are as busy as this one.
+    let has_time =
+        |member: &Member| member.is_established() && !net.contacts.is_seed(member.path.source);
     let Some(member) = table.draw(1, &mut net.cx.rng, has_time).pop() else { return false };
-    // The address is not proven, so forged Hellos must not cause more than a table does.
+    // The address may be forged, so an introduction uses the same budget as a page of the table.
     if !net.budget.take_datagram(false, now) {
         return false;
     }
-    net.introduced.set(from, now + INTRODUCED_FOR, now);
+    net.introduced.set(from, now + HANDOVER_SPACING, now);
     let introduction = Introduction { incarnation: net.cx.me.incarnation(), joiner: from };
     messages::send(member, Message::Introduction(introduction), table, net);
     true
@@ -84,8 +95,8 @@ pub(crate) fn pass_on(
 
 /// Says hello at `joiner` for a seed. It does so only once, because the address is not proven.
 ///
-/// Even a node that is behind does so. If all members are, the joining node would otherwise stay
-/// outside for as long as the overload lasts.
+/// Even a node that is behind with its datagrams says hello. If all members are behind, the joining
+/// node could not get in for as long as the overload lasts.
 pub(crate) fn on_introduction(
     joiner: SocketAddr,
     table: &Table,

@@ -1,4 +1,13 @@
-//! Sends the news of this node to its neighbours.
+//! Chooses the members that get this node's news at once, and sends it to them.
+//!
+//! When `web1` learns that `db1` is down, it tells its few neighbours, which tell theirs. That is
+//! not enough in two cases:
+//!
+//! - Links between neighbours are broken. So the news also goes to the helper that `web1` prefers
+//!   for reaching them, and to the members that depend on its own help.
+//! - A partition has just healed. So some of the members that have returned get the news directly.
+//!
+//! New members are announced in batches, and only if the others would not learn of them anyway.
 
 use super::gossip::News;
 use crate::ident::NodeId;
@@ -20,17 +29,18 @@ pub(crate) fn tell_neighbours(table: &Table, net: &mut Transport) {
         return;
     }
     let mut listeners: Vec<NodeId> = table.neighbours().map(|member| member.id).collect();
-    // Where links are broken, the rings fall apart.
+    // Where links are broken, gossip between neighbours alone does not reach all members.
     for id in net.bridge(table).into_iter().chain(net.detours.dependants(net.cx.now)) {
         if table.is_present(id) && !listeners.contains(&id) {
             listeners.push(id);
         }
     }
-    let near = listeners.len();
+    let near_count = listeners.len();
     listeners.extend(listeners_of_return(&listeners, table, net));
-    for (place, id) in listeners.into_iter().enumerate() {
+    for (index, id) in listeners.into_iter().enumerate() {
         // A member that sent the news does not need it back. Notices came from those that are back.
-        let is_wanted = |news: &News| place < near || !matches!(news.rumor, Rumor::Notice { .. });
+        let is_wanted =
+            |news: &News| index < near_count || !matches!(news.rumor, Rumor::Notice { .. });
         let fresh = news.iter().filter(|news| news.concerns(id) && is_wanted(news));
         let mut rest: Vec<&Rumor> = fresh.map(|news| &news.rumor).collect();
         while !rest.is_empty() {
@@ -46,13 +56,15 @@ fn listeners_of_return(near: &[NodeId], table: &Table, net: &mut Transport) -> V
     let now = net.cx.now;
     let mut back = table.returned(now);
     back.retain(|id| !near.contains(id));
-    // The others hear it from these. If the halves of a large cluster told each other everything at
-    // once when they meet again, they would drown in it.
+    // The other returned members get the news from the chosen ones. If the halves of a large
+    // cluster told each other everything at once when a partition heals, their sockets would
+    // overflow.
     let most = 2 * net.cx.me.config().observers.get();
     let mut chosen = Vec::new();
     if back.len() > most {
-        // So many displace the neighbours in the middle of the flood. Those would miss the rest of
-        // it, and wait for anti-entropy, as in the row `partition-1000`.
+        // So many returned members take over as neighbours in the middle of the flood of news. The
+        // former neighbours would miss the rest of it, and wait for anti-entropy, as in the
+        // simulator's row `partition-1000`.
         let before = table.former_neighbours(now);
         chosen.extend(before.into_iter().filter(|id| !near.contains(id)));
     }

@@ -1,5 +1,8 @@
-//! Rumors on their way: first told to the neighbours, then piggybacked on messages that are sent
-//! anyway.
+//! Keeps the rumors that this node is still spreading.
+//!
+//! `web1` tells its neighbours at once that `db1` is down, but any of those datagrams can be lost.
+//! So it also *piggybacks* the rumor on the next few messages that it sends anyway, such as
+//! heartbeats and probes.
 //!
 //! Only the newest rumor of each topic is kept, so the size is bounded by that of the table.
 
@@ -10,16 +13,18 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::wire::{Rumor, Rumors, fit_rumors};
 
-/// On how many messages a rumor is piggybacked.
+/// On how many messages a rumor is piggybacked, to make up for lost datagrams.
 ///
 /// Under heavy packet loss, probes can use these up before each neighbour has the rumor. More
 /// piggybacks shorten only the slowest runs of the row `host-death-32-loss-40`, and not its median.
-const PIGGYBACKS: u8 = 8;
+const PIGGYBACKS_PER_RUMOR: u8 = 8;
 
-/// The room for rumors on a message that has something else to say (bytes).
+/// The bytes for rumors on a heartbeat or another message. The rest of the datagram is left for the
+/// message itself.
 const PIGGYBACK_BYTES: usize = 900;
 
-/// The most members that are remembered to know a new member. Only neighbours matter.
+/// For each new member, the most members that are noted as knowing it already. They get no
+/// announcement. Only neighbours would get one, so a longer list would save nothing.
 const SOURCES_MAX: usize = 8;
 
 /// What a rumor is about. A newer rumor replaces an older one with the same topic.
@@ -53,7 +58,7 @@ pub(crate) struct Broadcasts {
     piggybacked: BTreeMap<Topic, Piggybacked>,
     /// The topics in `piggybacked`, by how often they were piggybacked.
     order: BTreeSet<(u8, Topic)>,
-    /// Told at the end of this input.
+    /// The news that is sent at the end of the current input.
     now: Vec<News>,
     /// New members that are announced together, each with the members that know it already.
     joiners: BTreeMap<NodeId, Vec<NodeId>>,
@@ -62,7 +67,8 @@ pub(crate) struct Broadcasts {
 }
 
 impl News {
-    /// Whether `id` may not know it yet: it did not send it, and it is not what it is about.
+    /// Returns whether member `id` needs this news: it has not sent the news, and is not the member
+    /// that the news introduces.
     pub(crate) fn concerns(&self, id: NodeId) -> bool {
         let about = match &self.rumor {
             Rumor::Presence(presence) => Some(presence.id),
@@ -98,12 +104,12 @@ impl Broadcasts {
 
     /// Records that `source` needs no announcement of `id`.
     pub(crate) fn on_known(&mut self, id: NodeId, source: NodeId) {
-        if let Some(sources) = self.joiners.get_mut(&id).filter(|it| it.len() < SOURCES_MAX) {
+        if let Some(sources) = self.joiners.get_mut(&id).filter(|known| known.len() < SOURCES_MAX) {
             sources.push(source);
         }
     }
 
-    /// Stops to repeat what was said about an earlier process of `id`.
+    /// Stops repeating what was said about an earlier process of `id`.
     pub(crate) fn on_restart(&mut self, id: NodeId) {
         for topic in [Topic::Cause(id), Topic::State(id), Topic::Claim(id), Topic::Notice(id)] {
             self.remove(topic);
@@ -123,7 +129,7 @@ impl Broadcasts {
         !self.now.is_empty()
     }
 
-    /// Returns what is to be told now.
+    /// Removes and returns the news that must be sent now.
     pub(crate) fn take(&mut self) -> Vec<News> {
         std::mem::take(&mut self.now)
     }
@@ -163,8 +169,9 @@ impl Broadcasts {
         }
         // A rumor counts as sent only if it fitted into the message.
         for topic in fresh.into_iter().take(rumors.as_slice().len()) {
-            if let Some(piggybacked) =
-                self.remove(topic).filter(|piggybacked| piggybacked.piggybacks + 1 < PIGGYBACKS)
+            if let Some(piggybacked) = self
+                .remove(topic)
+                .filter(|piggybacked| piggybacked.piggybacks + 1 < PIGGYBACKS_PER_RUMOR)
             {
                 self.insert(
                     topic,

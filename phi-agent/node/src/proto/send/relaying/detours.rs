@@ -1,7 +1,14 @@
-//! Ways around broken links: which member probes for this node, and for which ones this node does.
+//! Remembers which members help this node around broken links, and which members it helps itself.
 //!
-//! If two sites lose each other and one host reaches both, helpers at random rarely include that
-//! host. So a node keeps the helpers that worked, and news travels the same way.
+//! Suppose that `a1` and `b1` are in two sites that have lost each other, while `hub1` still
+//! reaches both. `a1` asks helpers to probe `b1`, and only `hub1` can answer with a *vouch*: "I
+//! still hear `b1`". Helpers that are drawn at random rarely include `hub1`, so both sides remember
+//! it:
+//!
+//! - `a1` keeps the member that vouched last as its *preferred helper*, and asks it each time.
+//! - `hub1` keeps the members that keep asking it, such as `a1`, as its *dependants*.
+//!
+//! News travels the same way: a node also gossips with its preferred helper and its dependants.
 
 use std::time::Duration;
 
@@ -12,7 +19,8 @@ use crate::proto::deadlines::Deadlines;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 
-/// The most helpers that a node remembers.
+/// The most helpers that a node remembers. One is not enough: if links heal one by one, each silent
+/// member may need another helper. But a retry asks all of them, so each costs traffic.
 const HELPERS_MAX: usize = 3;
 
 /// The members that lead around broken links.
@@ -20,10 +28,12 @@ const HELPERS_MAX: usize = 3;
 pub(crate) struct Detours {
     /// The members that last vouched for a silent one, and when. The newest comes first.
     helpers: Vec<(NodeId, Timestamp)>,
+    /// The member that this node heard last.
     last_heard: Option<NodeId>,
-    /// Members that got a vouch just now, …
+    /// The members that have lately got a vouch from this node.
     helped: Deadlines<NodeId>,
-    /// … and those among them that got the first one only a moment ago. Loss explains that.
+    /// Those among `helped` that got their first vouch only a moment ago. They are no dependants
+    /// yet, because packet loss can explain a few requests.
     new: Deadlines<NodeId>,
 }
 
@@ -45,9 +55,11 @@ impl Detours {
         self.last_heard = Some(id);
     }
 
-    /// Returns the member that was heard last, if no neighbour is heard. A random draw would need
-    /// many seconds to find one hub among 1,000. But the hub asks this node before it believes the
-    /// verdict of the others, and so shows itself.
+    /// Returns the member that was heard last, if no neighbour is heard. It may be a *hub*: this
+    /// node's only link to the cluster.
+    ///
+    /// A random draw would need many seconds to find one hub among 1,000 members. But the hub
+    /// probes this node before it believes the others' verdict about it, and so shows itself.
     pub(super) fn likely_hub(&self, table: &Table, now: Timestamp) -> Option<NodeId> {
         let hears_neighbour = table.neighbours().filter_map(Member::active_watch).any(|watch| {
             let silence_max = timing::ISOLATED_SILENCE.of(watch.interval.get());
@@ -66,8 +78,12 @@ impl Detours {
         self.helped.set(asker, until, now);
     }
 
-    /// Returns the helper that worked last, while the link to a neighbour fails in any direction,
-    /// or while others depend on this node. It may be their only way across, and watch none beyond.
+    /// Returns the preferred helper: the member that vouched last, if that was recent and a helper
+    /// is still needed. `own` is this node's heartbeat interval.
+    ///
+    /// A helper is needed while the link to a neighbour fails in any direction, or while this node
+    /// has dependants. This node may be their only way to the other site, although it has no
+    /// neighbour there itself.
     pub(crate) fn bridge(&self, table: &Table, own: Duration, now: Timestamp) -> Option<NodeId> {
         let (helper, at) = *self.helpers.first()?;
         let mut watches = table.neighbours().filter_map(Member::active_watch);
@@ -107,14 +123,14 @@ mod tests {
     }
 
     /// Method: two sites of six keep only the link between 6 and 7. The ring decides whether those
-    /// two watch a host of the other site, so each host takes that place in turn.
+    /// two watch a host of the other site, so each host takes that role in turn.
     #[test]
     #[ignore = "long: .ci/run"]
-    fn long_both_ends_of_a_single_link_have_a_bridge_until_the_sites_are_joined_again() {
+    fn long_both_ends_of_a_single_link_prefer_a_helper_until_the_sites_are_joined_again() {
         let mut ends_without_far_neighbour = 0;
         for shift in 0..12 {
             let mut net = Net::agents(12);
-            let host = |place: u16| (place + shift) % 12 + 1;
+            let host = |position: u16| (position + shift) % 12 + 1;
             let (left, right) = ([0, 1, 2, 3, 4, 5].map(host), [6, 7, 8, 9, 10, 11].map(host));
             let links = left.iter().flat_map(|a| right.map(|b| (*a, b)));
             let lost = links.filter(|link| *link != (left[5], right[0]));

@@ -1,19 +1,31 @@
-//! Chooses the members that try to reach another one in this node's place.
+//! Chooses the *helpers*: the members that this node asks to reach another member for it.
+//!
+//! `web1` gets no answer from `db1`, the *subject*. Perhaps only their direct link is broken, so
+//! `web1` asks others to try. It does not know which of them can reach `db1`, and combines:
+//!
+//! | helper | why it may reach `db1` |
+//! |---|---|
+//! | other observers of `db1` | They exchange heartbeats with it. |
+//! | random members | They differ each time, so they do not keep failing together. |
+//! | the preferred helper | It was the last to reach a member that `web1` could not. |
+//! | the first hop of the route to `db1` | It has lately brought news of `db1`. |
+//! | on a retry, all recent helpers | They have reached other members for `web1`. |
 
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::send::transport::Transport;
 use crate::proto::table::{Member, Table};
 
-/// The helpers that a caller wants in addition to the bridge, and the route to the subject.
+/// How many helpers a caller wants. The preferred helper and the first hop of the route are added.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Help {
-    /// So many observers of the subject, …
+    /// The number of the subject's observers to ask.
     pub(crate) observers: usize,
-    /// … and so many members at random. Helpers that are always the same would fail together.
+    /// The number of random members to ask.
     pub(crate) random: usize,
-    /// Whether the bridge has failed, or there is no time to find that out. Then all helpers are
-    /// asked that have worked lately: if links heal one by one, each subject may need another.
+    /// Whether to ask all helpers that have worked lately. Callers set this if the preferred helper
+    /// has failed, or if there is no time to find that out. If links heal one by one, each subject
+    /// may need another helper.
     pub(crate) is_retry: bool,
 }
 
@@ -42,12 +54,16 @@ pub(crate) fn choose(
         }
         chosen = net.cx.rng.draw(&mut observers, help.observers);
     }
-    let is_wanted = |it: &Member| {
-        it.is_established() && is_other(it.id) && !chosen.contains(&it.id) && can_help(it)
+    let is_wanted = |member: &Member| {
+        member.is_established()
+            && is_other(member.id)
+            && !chosen.contains(&member.id)
+            && can_help(member)
     };
     chosen.extend(table.draw(help.random, &mut net.cx.rng, is_wanted));
-    // The first vouch makes its sender the bridge. So these come last: the bridge must change now
-    // and then, because a new member needs the word of two hubs.
+    // The member that vouches first becomes the preferred helper. The known helpers are asked last,
+    // so that another member wins now and then. That is needed because this node believes in a new
+    // member only when two members have reported it.
     let remembered = net.detours.helpers(net.cx.me.interval(), net.cx.now);
     let hub = bridge.or_else(|| net.detours.likely_hub(table, net.cx.now));
     let route = net.route(subject, table);

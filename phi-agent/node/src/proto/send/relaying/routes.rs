@@ -1,7 +1,15 @@
-//! The next member on the way to one that this node does not hear itself.
+//! Remembers through which member this node can reach one that it does not hear itself.
 //!
-//! No message is spent on finding a route. News of a member has come over working links, so a
-//! request can go back the same way. Each node keeps only the first hop.
+//! ```text
+//! a2 ────── a1 ────── b1 ────── b2
+//! ```
+//!
+//! `a2` asks `a1` to probe `b2`, but `a1` cannot reach `b2` either, and must pass the request on.
+//! News of `b2` has come to `a1` from `b1`, over links that work, so the request can go back the
+//! same way. That is the *route* of `a1` to `b2`.
+//!
+//! Each node keeps only the first hop, and no message is spent on finding a route. In all
+//! functions, `own` is this node's heartbeat interval.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -21,8 +29,9 @@ pub(crate) struct Routes {
 
 #[derive(Clone, Copy, Debug)]
 struct Route {
+    /// The first hop.
     via: NodeId,
-    /// When it last brought news.
+    /// When `via` last brought news of the subject.
     at: Timestamp,
 }
 

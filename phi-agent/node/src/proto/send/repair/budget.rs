@@ -1,8 +1,12 @@
-//! One budget for all repair of a node: handshakes, table sync and records.
+//! Limits all *repair* of a node together: handshakes, pulls of tables, and records.
 //!
-//! Few requests are in flight, and only an answer or a timeout makes room for the next one. So
-//! repair slows down by itself when the hosts or the network do. Heartbeats, probes and refutations
-//! never ask for the budget.
+//! When 1,000 hosts start at once, `web1` needs a handshake with each, and many ask it for its
+//! table. At full speed, that would fill the sockets, and heartbeats would be lost behind it.
+//!
+//! So `web1` keeps few requests in flight, and only an answer or a timeout makes room for the next
+//! one. Repair thus slows down by itself when the hosts or the network do. Answers to other members
+//! come out of token buckets. Heartbeats, refutations and the probes of observers never ask for the
+//! budget.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -12,46 +16,58 @@ use phi_core::Timestamp;
 use crate::bucket::{Bucket, Rate};
 use crate::ident::NodeId;
 
-/// The most requests in flight. A node that is behind has only one, as the test
-/// `a_node_that_is_behind_has_one_request_in_flight` demands.
+/// The most requests that await an answer, so that their answers cannot flood this node. A node
+/// that is behind has only one, as the test `a_node_that_is_behind_has_one_request_in_flight`
+/// demands.
 const IN_FLIGHT_MAX: usize = 8;
 
-/// The full datagrams of answers. The burst has the tables for 64 members that join together.
-const ANSWERS: Rate = Rate::per_second(32, 256);
+/// The full datagrams with which this node answers pulls, for all askers together. The burst is
+/// enough to send their tables to 64 members that join together.
+const ANSWER_DATAGRAMS: Rate = Rate::per_second(32, 256);
 
-/// The first datagram of each answer can take more from the same bucket. So a crowd still learns of
-/// some other members, and can ask those.
-const FIRST_OF_ANSWERS: Rate = Rate { burst: ANSWERS.burst + 128, ..ANSWERS };
+/// The first datagram of each answer can take more from the same bucket. So when many nodes ask at
+/// once, each still learns of some other members, and can ask those.
+const FIRST_ANSWER_DATAGRAMS: Rate =
+    Rate { burst: ANSWER_DATAGRAMS.burst + 128, ..ANSWER_DATAGRAMS };
 
-/// Members that have left and tombstones can be thousands, so they leave half of that bucket to
-/// what a node needs in order to join.
-const HISTORY: Rate = Rate { burst: ANSWERS.burst / 2, ..ANSWERS };
+/// The share of the same bucket for members that have left, and for tombstones. Those can be
+/// thousands, so they leave half of the bucket to what a node needs in order to join.
+const HISTORY_DATAGRAMS: Rate = Rate { burst: ANSWER_DATAGRAMS.burst / 2, ..ANSWER_DATAGRAMS };
 
-/// The datagrams of records with values.
-const VALUES: Rate = Rate::per_second(128, 256);
+/// The datagrams of records with values. They have their own bucket, so that they cannot use up the
+/// one for tables.
+const VALUE_DATAGRAMS: Rate = Rate::per_second(128, 256);
 
-/// A node is behind if a request has waited for longer in its socket.
-const BEHIND: Duration = Duration::from_millis(200);
+/// A node is *behind* if datagrams wait this long in its socket. It then sheds requests, so that
+/// the heartbeats in between are read in time.
+const LAG_BEHIND: Duration = Duration::from_millis(200);
 
-/// The requests that such a node serves in the time that one of them waits.
-const SERVED_BEHIND: u32 = 8;
+/// The requests that a node which is behind serves in the time that one of them waits. It drops the
+/// others, so a longer backlog leads to less work.
+const REQUESTS_SERVED_BEHIND: u32 = 8;
 
-/// The same for a node that is far behind. Each answer draws the next datagram of a handshake,
-/// which a full socket would only drop.
-const FAR_BEHIND: Duration = Duration::from_secs(1);
-const SERVED_FAR_BEHIND: u32 = 2;
+/// A node is *far behind* if datagrams wait this long. Its socket may then be dropping some.
+const LAG_FAR_BEHIND: Duration = Duration::from_secs(1);
 
-/// A node that leaves its socket unread for so long is paused. That says nothing about the load.
-const PAUSE: Duration = Duration::from_secs(2);
+/// The requests that a node which is far behind serves in the time that one of them waits. Each
+/// answer draws the next datagram of a handshake, which a full socket would only drop.
+const REQUESTS_SERVED_FAR_BEHIND: u32 = 2;
 
-/// The probes to members that one other member reports as back.
-const QUESTIONS: Rate = Rate::per_second(8, 32);
+/// A node that leaves its socket unread for this long was paused. The wait of those datagrams says
+/// nothing about the load, so it does not count as lag.
+const UNREAD_UNTIL_PAUSE: Duration = Duration::from_secs(2);
 
-/// The datagrams with gossip for suspects.
-const FOR_SUSPECTS: Rate = Rate::per_second(128, 512);
+/// The immediate probes of members that only one other member reports as back. The limit keeps a
+/// flood of such reports from causing a flood of probes.
+const PROBES_OF_RETURNED: Rate = Rate::per_second(8, 32);
 
-/// The extra copies of news for members that are back.
-const FOR_RETURNED: Rate = Rate::per_second(64, 2_048);
+/// The datagrams with gossip for suspects. A few members that have lost a large cluster suspect all
+/// of it, and would tell each suspect about each other one.
+const GOSSIP_FOR_SUSPECTS: Rate = Rate::per_second(128, 512);
+
+/// The extra copies of news for members that have just returned. In a storm of refutations, all
+/// members keep seeming to have just returned.
+const GOSSIP_FOR_RETURNED: Rate = Rate::per_second(64, 2_048);
 
 /// A request that waits for its answer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -70,11 +86,11 @@ pub(crate) struct Budget {
     questions: Bucket,
     for_suspects: Bucket,
     for_returned: Bucket,
-    /// Until when the requests count that this node has served late.
+    /// While this node is behind, each request that it serves moves this time further ahead.
     behind_until: Timestamp,
-    /// How long the last datagram had waited in the socket, pauses aside, …
+    /// How long the last datagram had waited in the socket, without any pause of this node.
     lag: Duration,
-    /// … and when it was read.
+    /// When the last datagram was read.
     read_at: Timestamp,
     /// When the last pause ended.
     resumed_at: Timestamp,
@@ -83,11 +99,11 @@ pub(crate) struct Budget {
 impl Budget {
     /// Records that a datagram is read which has been in the socket since `arrived`.
     pub(crate) fn on_datagram(&mut self, arrived: Timestamp, now: Timestamp) {
-        if now >= arrived.max(self.read_at) + PAUSE {
+        if now >= arrived.max(self.read_at) + UNREAD_UNTIL_PAUSE {
             self.resumed_at = now;
         }
         let waited = now - arrived.max(self.resumed_at);
-        (self.lag, self.read_at) = (waited.min(PAUSE), now);
+        (self.lag, self.read_at) = (waited.min(UNREAD_UNTIL_PAUSE), now);
     }
 
     /// Returns how far this node is behind with its datagrams.
@@ -97,12 +113,12 @@ impl Budget {
 
     /// Returns whether this node is behind with its datagrams.
     pub(crate) fn is_behind(&self, now: Timestamp) -> bool {
-        self.lag(now) >= BEHIND
+        self.lag(now) >= LAG_BEHIND
     }
 
-    /// Returns whether it is so far behind that its socket may be dropping some.
+    /// Returns whether this node is so far behind that its socket may be dropping datagrams.
     pub(crate) fn is_far_behind(&self, now: Timestamp) -> bool {
-        self.lag(now) >= FAR_BEHIND
+        self.lag(now) >= LAG_FAR_BEHIND
     }
 
     /// Returns when the next request may begin, if no answer comes before.
@@ -125,9 +141,9 @@ impl Budget {
         self.in_flight.len() < before
     }
 
-    /// Returns whether a request of another node is served, and counts it. All
-    /// joining nodes ask the same few members, whose heartbeats must not queue behind them.
-    /// Without this limit, the row `busier-seeds-100` gets no full view.
+    /// Returns whether a request of another node is served, and counts it. All joining nodes ask
+    /// the same few members, whose heartbeats must not queue behind those requests. Without this
+    /// limit, the simulator's row `busier-seeds-100` gets no full view.
     pub(crate) fn take_request(&mut self, now: Timestamp) -> bool {
         if !self.is_behind(now) {
             return true;
@@ -135,7 +151,11 @@ impl Budget {
         let waited = self.lag(now);
         let may = self.behind_until < now + waited;
         if may {
-            let served = if self.is_far_behind(now) { SERVED_FAR_BEHIND } else { SERVED_BEHIND };
+            let served = if self.is_far_behind(now) {
+                REQUESTS_SERVED_FAR_BEHIND
+            } else {
+                REQUESTS_SERVED_BEHIND
+            };
             self.behind_until = self.behind_until.max(now) + waited / served;
         }
         may
@@ -143,33 +163,34 @@ impl Budget {
 
     /// Returns whether one more datagram of an answer may be sent, and counts it.
     pub(crate) fn take_datagram(&mut self, is_first: bool, now: Timestamp) -> bool {
-        let rate = if is_first { FIRST_OF_ANSWERS } else { ANSWERS };
+        let rate = if is_first { FIRST_ANSWER_DATAGRAMS } else { ANSWER_DATAGRAMS };
         self.answers.take(1, rate, now)
     }
 
-    /// The same for members that have left, and for tombstones.
+    /// Returns whether one more datagram about members that have left, or with tombstones, may be
+    /// sent, and counts it.
     pub(crate) fn take_history(&mut self, now: Timestamp) -> bool {
-        self.answers.take(1, HISTORY, now)
+        self.answers.take(1, HISTORY_DATAGRAMS, now)
     }
 
     /// Returns whether one more datagram with values may be sent, and counts it.
     pub(crate) fn take_values(&mut self, now: Timestamp) -> bool {
-        self.values.take(1, VALUES, now)
+        self.values.take(1, VALUE_DATAGRAMS, now)
     }
 
     /// Returns whether one more datagram with gossip may go to a suspect, and counts it.
     pub(crate) fn take_for_suspect(&mut self, now: Timestamp) -> bool {
-        self.for_suspects.take(1, FOR_SUSPECTS, now)
+        self.for_suspects.take(1, GOSSIP_FOR_SUSPECTS, now)
     }
 
     /// Returns whether one more member that is back gets a copy of the news, and counts it.
     pub(crate) fn take_for_returned(&mut self, now: Timestamp) -> bool {
-        self.for_returned.take(1, FOR_RETURNED, now)
+        self.for_returned.take(1, GOSSIP_FOR_RETURNED, now)
     }
 
     /// Returns whether one more member that may be back gets a probe at once, and counts it.
     pub(crate) fn take_question(&mut self, now: Timestamp) -> bool {
-        self.questions.take(1, QUESTIONS, now)
+        self.questions.take(1, PROBES_OF_RETURNED, now)
     }
 }
 
@@ -206,7 +227,7 @@ mod tests {
 
     #[test]
     fn a_node_that_is_behind_has_one_request_in_flight() {
-        let now = Timestamp::ORIGIN + BEHIND;
+        let now = Timestamp::ORIGIN + LAG_BEHIND;
         let mut budget = Budget::default();
         budget.begin(Request::Pull(NodeId::from_bits(1)), Timestamp::MAX);
         assert_eq!(budget.free_at(now), now);

@@ -1,4 +1,8 @@
-//! Answers a pull with pages of the table.
+//! Answers a pull with *pages*: datagrams that each list some members of the table.
+//!
+//! `web3` joins, and pulls the table of `db1`. With thousands of members, the budget may not allow
+//! the whole answer at once. `web3` must still learn of each member that is away or down, because
+//! those count against its majority. So the pages come in this order:
 //!
 //! ```text
 //! away and down │ present │ left
@@ -6,9 +10,10 @@
 //!                  the asker's initial sync
 //! ```
 //!
-//! No digest shows that an absent member is missing, so those come first, and go on in later beats
-//! if they do not fit into one burst. Present members that do not fit are left to the next pull.
-//! Members that have left do not count, so however many there are, they delay no join.
+//! Digests cover only present members, so none would show that `web3` lacks an absent one. Absent
+//! members therefore come first, and go on in later beats if they do not fit into one burst.
+//! Present members that do not fit are left to the next pull. Members that have left do not count
+//! for the majority, so however many there are, they delay no join.
 
 use super::transfers::{Section, Transfer, Wanted};
 use crate::ident::NodeId;
@@ -61,6 +66,7 @@ pub(super) fn resume(table: &Table, net: &mut Transport) {
     }
 }
 
+/// Sends one burst of the members that count for the majority: the absent ones, then the present.
 fn send_counted(mut transfer: Transfer, table: &Table, net: &mut Transport) {
     let Transfer { to, wanted, .. } = transfer;
     let now = net.cx.now;
@@ -97,6 +103,7 @@ fn send_counted(mut transfer: Transfer, table: &Table, net: &mut Transport) {
     }
 }
 
+/// Sends one burst of the members that have left.
 fn send_left(mut transfer: Transfer, table: &Table, net: &mut Transport) {
     if table.count(Liveness::Left) == 0 {
         return; // which spares a forming cluster the walk through its table

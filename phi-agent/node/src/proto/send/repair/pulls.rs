@@ -1,12 +1,17 @@
-//! Which member is asked for its table next, and when. One pull is in flight at a time.
+//! Decides which member is asked for its table next, and when. One pull is in flight at a time.
+//!
+//! While a cluster forms, the table of `web1` differs from its neighbours' all the time. A pull
+//! that brings new members is worth repeating soon. But each answer also has entries that `web1`
+//! knows already, which are wasted traffic. So the pause after a pull grows with that waste (η is
+//! the heartbeat interval):
 //!
 //! ```text
 //! pause after a pull with news = 0.001 η · (1 + entries that were known)
 //! … and after n without news   = 0.01 η · (1 + entries that were known) · 2ⁿ ≤ 8 η
 //! ```
 //!
-//! A growing table is pulled again soon, and useless entries cost about the same traffic in a
-//! cluster of any size. Without the first pause, the row `form-320` takes twice as long.
+//! Useless entries thus cost about the same traffic in a cluster of any size. Without the pause
+//! after a pull with news, the simulator's row `form-320` takes twice as long.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -17,10 +22,12 @@ use crate::ident::NodeId;
 use crate::proto::table::digest::Parts;
 use crate::proto::timing;
 
-/// The most members that wait to be asked. A difference that lasts shows again in heartbeats.
+/// The most members that wait to be asked. Dropping one loses nothing, because a difference that
+/// lasts shows again in heartbeats.
 const WAITING_MAX: usize = 8;
 
-/// How often the pause doubles.
+/// How often the pause doubles after pulls without news. Without a limit, the factor would
+/// overflow.
 const DOUBLINGS_MAX: u32 = 6;
 
 /// The pulls of one node.
@@ -36,7 +43,8 @@ pub(crate) struct Pulls {
 #[derive(Clone, Copy, Debug)]
 struct Pull {
     from: NodeId,
-    /// When its first page came, or else its timeout.
+    /// When the first page of the answer came. Until then, it is the time at which the pull times
+    /// out.
     end: Timestamp,
     /// The entries of the answer that were no news.
     known: u32,

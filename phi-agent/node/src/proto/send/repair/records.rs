@@ -1,4 +1,10 @@
-//! Sends packets of records. They share the budget for repair, but not its reserve.
+//! Sends packets of *records*: what each member publishes about itself, such as its services.
+//!
+//! When `lb1` starts in a large cluster, it needs the record of each member, just when it also
+//! needs handshakes and tables. So pulls of records and their answers share the
+//! [budget](super::budget) for repair. They cannot use its reserve for the first page of a table.
+//!
+//! The `records` layer decides what to send. This file only sends it, and asks the budget.
 
 use super::budget::Request;
 use crate::ident::NodeId;
@@ -10,15 +16,17 @@ use crate::proto::table::Table;
 use crate::proto::timing;
 use crate::wire::record::Packet;
 
-/// Sends a packet to a member that this node has met.
+/// Sends a packet to a member. It is dropped if the member has not completed a handshake.
 pub(crate) fn send(id: NodeId, packet: &Packet, table: &Table, net: &mut Transport) {
-    let Some((member, tokens)) = table.get(id).and_then(|it| Some((it, it.path.tokens?))) else {
+    let Some((member, tokens)) =
+        table.get(id).and_then(|member| Some((member, member.path.tokens?)))
+    else {
         return;
     };
     net.cx.outbox.send_records(member.path.source, &messages::receiver(member, tokens), packet);
 }
 
-/// Sends a packet if the budget allows it. Otherwise it counts as lost.
+/// Sends a packet if the budget allows it. If not, the packet is dropped, as if it were lost.
 pub(crate) fn send_within_budget(id: NodeId, packet: &Packet, table: &Table, net: &mut Transport) {
     if net.budget.take_datagram(false, net.cx.now) {
         send(id, packet, table, net);

@@ -1,9 +1,13 @@
-//! Anti-entropy: pulls, and pages for members whose table differs.
+//! Notices that the tables of two members differ, and starts or answers a pull (anti-entropy).
+//!
+//! `web1` has missed the rumor that `db7` joined. Each heartbeat of its neighbour `web2` carries a
+//! hash of the table, so `web1` sees a difference. It sends the hashes of the 16 parts of its own
+//! table, and `web2` answers with the members in the parts that differ:
 //!
 //! ```text
-//!  a ── heartbeat(hash) ──▶ b     differs: twice, or at the first heartbeat
-//!  a ◀──── pull(16 hashes) ─ b
-//!  a ── page, page, … ──────▶ b    what is in the parts that differ
+//!  web2 ── heartbeat(hash) ──▶ web1    differs: twice, or at the first heartbeat
+//!  web2 ◀── pull(16 hashes) ── web1
+//!  web2 ── page, page, … ────▶ web1    what is in the parts that differ
 //! ```
 
 use super::budget::Request;
@@ -19,11 +23,12 @@ use crate::proto::table::{Member, Sender, Table, digest};
 use crate::proto::timing;
 use crate::wire::{Digest, Message, Page, Pull};
 
-/// The pulls that a bridge should get in one beat. That is half of its budget for answers, which
-/// records need too.
-const BRIDGE_PULLS: u64 = 16;
-/// The most beats between two such pulls. A node may be the only one that needs its bridge.
-const BRIDGE_PULL_BEATS_MAX: u64 = 8;
+/// The pulls that one helper should get in a beat, if all members prefer it because it is their
+/// only way around broken links. That is half of its budget for answers, which records need too.
+const HELPER_PULLS_PER_BEAT: u64 = 16;
+/// The most beats between two pulls from the preferred helper. Even in a large cluster, this node
+/// may be the only one that needs that helper, and its news should not be later than this.
+const BEATS_BETWEEN_HELPER_PULLS_MAX: u64 = 8;
 
 /// Goes on with this node's initial sync, and with those of others.
 pub(crate) fn on_beat(table: &Table, net: &mut Transport) {
@@ -33,17 +38,19 @@ pub(crate) fn on_beat(table: &Table, net: &mut Transport) {
     pages::resume(table, net);
 }
 
-/// Heartbeats show whether tables differ, but this node may lack some: neighbours are behind broken
-/// links, or it knows so few members that it expects them from the wrong ones.
+/// Pulls a table where heartbeats cannot show a difference. That happens if neighbours are behind
+/// broken links, or if this node knows so few members that it expects heartbeats from the wrong
+/// ones.
 fn compare_without_heartbeats(table: &Table, net: &mut Transport) {
     if !net.cx.has(Safeguard::HelperPulls) {
         return;
     }
     let sources: Vec<NodeId> = match net.bridge(table) {
         // Neighbours on this side of the broken links may agree because they lack the same news.
-        Some(bridge) if is_bridge_pull_due(table.present_count(), net.cx.me.beat()) => {
-            // A dependant has only one bridge, which may lead the other way. Then nothing else
-            // brings its verdicts to this side, where they can be refuted.
+        Some(bridge) if is_helper_pull_due(table.present_count(), net.cx.me.beat()) => {
+            // A dependant, which is a member that keeps asking this node for help, has only one
+            // preferred helper. If that is another member, only this pull brings the dependant's
+            // verdicts to this side, where they can be refuted.
             let mut dependants: Vec<NodeId> = net.detours.dependants(net.cx.now).collect();
             dependants.retain(|id| *id != bridge);
             [bridge].into_iter().chain(net.cx.rng.draw(&mut dependants, 1)).collect()
@@ -57,10 +64,11 @@ fn compare_without_heartbeats(table: &Table, net: &mut Transport) {
     }
 }
 
-/// All `members` may have the same bridge, so each pulls less often in a larger cluster.
-fn is_bridge_pull_due(members: usize, beat: u64) -> bool {
-    let beats = (members as u64).div_ceil(BRIDGE_PULLS);
-    beat.is_multiple_of(beats.clamp(1, BRIDGE_PULL_BEATS_MAX))
+/// Returns whether the preferred helper is pulled in this `beat`. All `members` may prefer the same
+/// helper, so each pulls less often in a larger cluster.
+fn is_helper_pull_due(members: usize, beat: u64) -> bool {
+    let beats = (members as u64).div_ceil(HELPER_PULLS_PER_BEAT);
+    beat.is_multiple_of(beats.clamp(1, BEATS_BETWEEN_HELPER_PULLS_MAX))
 }
 
 /// Asks one more member for its whole table, until a few have answered since the start.
@@ -92,7 +100,8 @@ pub(crate) fn pull_next(table: &Table, net: &mut Transport) {
         return;
     }
     let parts = if net.join.wants_table_of(id) { digest::Parts::MAX } else { parts };
-    // A complement differs from the member's hash, so it also names those that are gone.
+    // An inverted hash never matches, so the answer lists the absent members of that part, even if
+    // the present ones are the same.
     let mut wanted = table.digest(net.cx.me.incarnation());
     for (_, hash) in wanted.0.iter_mut().enumerate().filter(|(part, _)| parts >> part & 1 == 1) {
         *hash = !*hash;
@@ -124,8 +133,8 @@ pub(crate) fn on_pull(
         return Err(DropReason::Busy);
     }
     let own = table.digest(net.cx.me.incarnation());
-    // An equal table gets an empty page. If that counted, the spokes of a hub would use up its
-    // budget, and it could pass on no records.
+    // An equal table gets an empty page. If that counted, the members that reach only this node
+    // would use up its budget, and it could pass on no records.
     if pull.table != own && !net.budget.take_datagram(true, net.cx.now) {
         return Err(DropReason::Busy);
     }
@@ -138,8 +147,8 @@ pub(crate) fn on_pull(
     Ok(())
 }
 
-/// Records a page with so many entries that were news, and that were known. Returns whether
-/// it completes a table of the initial sync.
+/// Records a page. `entries` has the number of its entries that were news, and the number that were
+/// known. Returns whether the page completes a table of the initial sync.
 pub(crate) fn on_page(from: NodeId, page: &Page, entries: (u32, u32), net: &mut Transport) -> bool {
     net.budget.end(Request::Pull(from));
     net.pulls.on_page(from, entries, net.cx.now);
@@ -203,8 +212,8 @@ mod tests {
     }
 
     #[test]
-    fn a_bridge_is_asked_less_often_in_a_larger_cluster() {
-        let pulls = |members| (0..24).filter(|beat| is_bridge_pull_due(members, *beat)).count();
+    fn the_preferred_helper_is_asked_less_often_in_a_larger_cluster() {
+        let pulls = |members| (0..24).filter(|beat| is_helper_pull_due(members, *beat)).count();
         assert_eq!([0, 16, 17, 40, 10_000].map(pulls), [24, 24, 12, 8, 3]);
     }
 

@@ -1,4 +1,9 @@
-//! The answers to pulls that did not fit into one burst, and go on in the next beats.
+//! Remembers the answers to pulls that did not fit into one burst, so that later beats continue
+//! them.
+//!
+//! `web3` pulls the table of `db1`, which lists 2,000 members that are down. The budget of `db1`
+//! runs out in the middle. If each pull began again with the first member, `web3` would never get
+//! the last ones. So `db1` keeps a [`Transfer`] with the last member that it has sent.
 
 use std::collections::VecDeque;
 
@@ -35,10 +40,12 @@ pub(super) enum Section {
 /// The parts of the table that a pull asks for, for each kind of member.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Wanted {
+    /// The parts from which absent members, and those that have left, are wanted.
     pub(crate) gone: Parts,
+    /// The parts from which present members are wanted.
     pub(crate) present: Parts,
-    /// The parts that the asker has as zero. In a small cluster, most parts are empty, and a pull
-    /// must not draw a long history each time.
+    /// The parts whose hash is zero in the pull. They are kept apart from `gone`, because most
+    /// parts are empty in a small cluster, and a pull must not draw a long history each time.
     pub(super) zero: Parts,
 }
 
@@ -49,7 +56,8 @@ impl Wanted {
             pairs.map(|(part, (theirs, own))| Parts::from(holds(theirs, own)) << part).sum()
         };
         let differing = parts(|theirs, own| theirs != own);
-        // The complement says that the asker knows the same present members.
+        // An inverted hash says that the asker knows the same present members, and wants only the
+        // others.
         let complement = parts(|theirs, own| theirs == !own);
         let zero = parts(|theirs, _| theirs == 0);
         Self {
@@ -76,11 +84,12 @@ impl Transfers {
         }
     }
 
-    /// Returns where an answer begins. If one is under way that covers it, it takes over from that.
+    /// Returns the transfer that answers a new pull. If an unfinished one for the same asker covers
+    /// the wanted parts, the answer continues from its cursor.
     pub(super) fn merge(&mut self, new: Transfer) -> Transfer {
         let is_same = |old: &Transfer| old.session == new.session && old.section == new.section;
-        let place = self.0.iter().position(is_same);
-        match place.and_then(|place| self.0.remove(place)) {
+        let index = self.0.iter().position(is_same);
+        match index.and_then(|index| self.0.remove(index)) {
             Some(old) if new.wanted.gone & !old.wanted.gone == 0 => {
                 let wanted = Wanted { gone: old.wanted.gone, ..new.wanted };
                 Transfer { wanted, ..old }
@@ -89,7 +98,7 @@ impl Transfers {
         }
     }
 
-    /// Removes and returns all, with those first that a node needs in order to join.
+    /// Removes and returns all transfers. Those that a node needs in order to join come first.
     pub(super) fn take(&mut self) -> Vec<Transfer> {
         let mut all = Vec::from(std::mem::take(&mut self.0));
         all.sort_by_key(|transfer| transfer.section == Section::Left);
