@@ -1,6 +1,9 @@
-//! A node cannot test its own `advertise`, because NAT may treat it differently from other hosts.
-//! So it asks the members, until one of them reaches it there. People see the result; no rule
-//! depends on it.
+//! Tests whether other members can reach this node at the address in its `advertise` setting.
+//!
+//! `web1` is behind NAT and advertises a public address, but its operator has forgotten to map the
+//! port. `web1` cannot test that itself, because NAT may treat it differently from other hosts. So
+//! it asks the members to try, until one of them reaches it there. If all fail, it warns the
+//! operator. No rule depends on the result.
 //!
 //! ```text
 //!  this node                          member
@@ -24,26 +27,32 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 use crate::wire::path::PathNote;
 
-/// The members that are asked in one beat.
-const ASKED_PER_BEAT: usize = 4;
+/// The members that are asked in one beat while the result is open. All must try before this node
+/// warns, but a large cluster must not be asked at once.
+const MEMBERS_ASKED_PER_BEAT: usize = 4;
 
-/// The Hellos that must have been in vain. A small cluster has few members, and any Hello may be
-/// lost.
-const TRIES_MIN: usize = 10;
+/// The Hellos that must have failed in all before this node warns. A small cluster has few members,
+/// and any Hello may be lost.
+const FAILED_TRIES_MIN: usize = 10;
 
-/// The same for each member. It may be the only one that reaches the address.
-const TRIES_OF_EACH: usize = 2;
+/// The Hellos of each member that must have failed. That member may be the only one that can reach
+/// the address, and its first Hello may be lost.
+const FAILED_TRIES_PER_MEMBER: usize = 2;
 
-/// The beats for which a late answer is awaited after that.
-const BEATS_AWAITED: u64 = 3;
+/// The beats between the last try and the warning. A member reports its try at once, so its
+/// `Reached` can still be on the way.
+const BEATS_FOR_LATE_ANSWER: u64 = 3;
 
-/// Once the result is known, or cannot be had, one member is asked in so many beats. That shows
-/// when a port has been mapped.
-const BEATS_SLOW: u64 = 10;
+/// The beats between two questions after the warning, or if some members never answer. Asking on at
+/// this pace shows when the port has been mapped.
+const BEATS_BETWEEN_SLOW_QUESTIONS: u64 = 10;
 
-/// The most members that this node tests at a time, and how long it awaits an answer.
-const TESTED_MAX: usize = 64;
-const TESTED_FOR: Duration = Duration::from_secs(15);
+/// The most members whose address this node tests at a time, which bounds its memory. A further
+/// member gets no answer, and asks again later.
+const TESTS_MAX: usize = 64;
+
+/// How long this node keeps a test, and so how long it awaits the answer to its Hello.
+const TEST_LIFETIME: Duration = Duration::from_secs(15);
 
 /// What this node knows about its own advertised address.
 #[derive(Debug)]
@@ -59,10 +68,12 @@ pub(crate) struct Poll {
     /// The member that was asked last. They take turns in the order of their ids.
     last: Option<NodeId>,
     questions: usize,
+    /// How often a member has reported that it has sent its Hello.
     tries: usize,
     tried_by: BTreeMap<NodeId, usize>,
     /// The beat in which all members had tried.
     failed_in: Option<u64>,
+    /// Whether the operator has been warned.
     is_wrong: bool,
 }
 
@@ -113,22 +124,23 @@ impl Poll {
     fn has_failed(&mut self, table: &Table, beat: u64) -> bool {
         self.tried_by.retain(|id, _| table.is_present(*id));
         // A member that has not tried yet may be the one beyond the NAT.
-        let has_tried = |member: &Member| self.tried_by.get(&member.id) >= Some(&TRIES_OF_EACH);
+        let has_tried =
+            |member: &Member| self.tried_by.get(&member.id) >= Some(&FAILED_TRIES_PER_MEMBER);
         let have_all_tried = table.met().all(has_tried);
-        if self.tries < TRIES_MIN || self.tried_by.is_empty() || !have_all_tried {
+        if self.tries < FAILED_TRIES_MIN || self.tried_by.is_empty() || !have_all_tried {
             self.failed_in = None;
             return false;
         }
-        beat >= *self.failed_in.get_or_insert(beat) + BEATS_AWAITED
+        beat >= *self.failed_in.get_or_insert(beat) + BEATS_FOR_LATE_ANSWER
     }
 
     fn ask(&mut self, records: &Records, table: &Table, net: &mut Transport) {
-        // Some members may never answer, so the hurry must end by itself.
-        let is_hurried = !self.is_wrong && self.questions < 3 * (table.len() + TRIES_MIN);
+        // Some members may never answer, so the fast pace must end even without a result.
+        let is_hurried = !self.is_wrong && self.questions < 3 * (table.len() + FAILED_TRIES_MIN);
         let count = if is_hurried {
-            ASKED_PER_BEAT
+            MEMBERS_ASKED_PER_BEAT
         } else {
-            usize::from(net.cx.me.beat().is_multiple_of(BEATS_SLOW))
+            usize::from(net.cx.me.beat().is_multiple_of(BEATS_BETWEEN_SLOW_QUESTIONS))
         };
         let reading = records.read(table, &net.cx);
         let able = || table.met().map(|member| member.id).filter(|id| reading.has_record(*id));
@@ -160,11 +172,11 @@ impl AddressTests {
         if member.path.source == member.addr || test.is_some_and(|test| test.is_reached) {
             return Some(PathNote::Reached);
         }
-        let has_room = test.is_some() || self.0.len() < TESTED_MAX;
+        let has_room = test.is_some() || self.0.len() < TESTS_MAX;
         if !has_room || !net.may(Limit::AddressTest, member.id, timing::CHALLENGE) {
             return None;
         }
-        let until = net.cx.now + TESTED_FOR;
+        let until = net.cx.now + TEST_LIFETIME;
         self.0.insert(member.session, Test { until, is_reached: false });
         net.probe_address(member.addr, member).then_some(PathNote::Tried)
     }

@@ -1,4 +1,8 @@
-//! Challenges that cost no memory until they are answered.
+//! Makes the cookies that let a sender prove its address, and that cost no memory until it does.
+//!
+//! `db1` gets a Hello from the address of `web3`, which may be forged. If `db1` stored anything for
+//! it, a flood of Hellos would use up its memory. So it answers with a cookie that it can compute
+//! again when the cookie comes back:
 //!
 //! ```text
 //! cookie = own versions ‖ 80 bits of HMAC-SHA256(secret, address ‖ session ‖ time slot)
@@ -16,8 +20,9 @@ use crate::ident::{NodeId, SessionId};
 use crate::proto::leave_token::{first_half, keyed};
 use crate::wire::{Cookie, LeaveToken, SessionToken, Versions};
 
-/// The length of a time slot. A cookie is valid for one to two of them.
-const SLOT: Duration = Duration::from_mins(1);
+/// The length of a time slot. A cookie is valid for one to two slots. So it outlasts a slow
+/// handshake, but does not prove forever that its holder is at that address.
+const SLOT_LENGTH: Duration = Duration::from_mins(1);
 
 /// A secret that only this process knows.
 #[derive(Clone)]
@@ -98,7 +103,7 @@ impl CookieSecret {
 }
 
 const fn slot(now: Timestamp) -> u64 {
-    now.as_nanos() / (SLOT.as_secs() * 1_000_000_000)
+    now.as_nanos() / (SLOT_LENGTH.as_secs() * 1_000_000_000)
 }
 
 #[cfg(test)]

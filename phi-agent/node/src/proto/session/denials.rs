@@ -1,7 +1,11 @@
-//! Who says that another process has this node's identity.
+//! Decides whether this node must give up its id, because members say that another process has it.
 //!
-//! One liar must not make a member give up its identity. So two hosts must say so, unless no member
-//! accepts this node.
+//! The state directory of `web3` was copied to `web4`. A member that knows the process on `web3`
+//! refuses the handshake of `web4`. That is a *denial*, and `web4` should then take a new id.
+//!
+//! But one liar must not make a member give up its identity. So two hosts must deny it, unless no
+//! neighbour accepts this node. If some members accept each process, the one with the lower session
+//! keeps the id.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -9,17 +13,19 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// How long a denial counts. Hellos to a seed are up to 5.75 s apart.
-const COUNTS_FOR: Duration = Duration::from_secs(7);
+/// How long a denial counts. It must last until the next one, and hellos to a seed are up to 5.75 s
+/// apart.
+const DENIAL_LIFETIME: Duration = Duration::from_secs(7);
 
-/// How long a single host must say so to be believed if no member accepts this node. It is also
-/// reported only then.
-const ALONE_FOR: Duration = Duration::from_secs(1);
+/// How long a single host must keep denying before this node believes it, if no neighbour accepts
+/// this node. The operator is told only then, because the other process may give way first.
+const SINGLE_DENIAL_WAIT: Duration = Duration::from_secs(1);
 
-/// The head start of the lower session: the other process has this long to give way first.
+/// How long the process with the lower session ignores the denials of members that it knows only
+/// from reports. The other process has this long to give way first, so that not both take a new id.
 const HEAD_START: Duration = Duration::from_secs(3);
 
-/// The most hosts that are remembered.
+/// The most addresses whose denial is remembered, so that a flood of denials takes bounded memory.
 const DENIALS_MAX: usize = 64;
 
 /// The denials of the last seconds.
@@ -42,14 +48,15 @@ struct Denial {
 
 impl Denial {
     fn lasts(&self, now: Timestamp) -> bool {
-        now >= self.first + ALONE_FOR
+        now >= self.first + SINGLE_DENIAL_WAIT
     }
 }
 
 impl Denials {
-    /// Returns none, for a node that takes a new identity now.
+    /// Returns an empty list, for a node that takes a new identity now. Denials of the old identity
+    /// may still be on their way, so none counts for a moment.
     pub(crate) fn after_renewal(now: Timestamp) -> Self {
-        Self { counts_from: now + ALONE_FOR, ..Self::default() }
+        Self { counts_from: now + SINGLE_DENIAL_WAIT, ..Self::default() }
     }
 
     /// Records that the member at `addr` denies this node its identity.
@@ -57,7 +64,7 @@ impl Denials {
         if now < self.counts_from {
             return;
         }
-        self.by.retain(|_, denial| now < denial.last + COUNTS_FOR);
+        self.by.retain(|_, denial| now < denial.last + DENIAL_LIFETIME);
         if self.by.len() < DENIALS_MAX || self.by.contains_key(&addr) {
             let first = self.by.get(&addr).map_or(now, |denial| denial.first);
             self.by.insert(addr, Denial { first, last: now, is_first });
@@ -84,7 +91,8 @@ impl Denials {
         self.by.get(&addr).is_some_and(|denial| denial.lasts(now))
     }
 
-    /// Returns whether this node must take a new identity, if `accepting` neighbours accept it.
+    /// Returns whether this node must take a new identity. `accepting` is the number of neighbours
+    /// that accept it.
     ///
     /// With exactly two other members, each clone may be accepted by one and denied by the other.
     /// Both then keep the id, and report the refusal.

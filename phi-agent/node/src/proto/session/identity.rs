@@ -1,4 +1,8 @@
-//! Two processes with one identity, because a state directory was copied.
+//! Handles two processes with one identity, because a state directory was copied.
+//!
+//! `web4` has a copy of the state directory of `web3`, and joins `db1` with the same id. `db1`
+//! cannot tell whether this is a clone, or `web3` itself at a new address. So it probes the process
+//! that it knows. A refused copy takes a new id when [`Denials`] says so.
 //!
 //! ```text
 //! copy ── Join ──▶ member ── probe ──▶ known process
@@ -24,8 +28,8 @@ use crate::proto::stats::DropReason;
 use crate::proto::table::{Holder, Member, Table};
 use crate::wire::{Identity, Refusal};
 
-/// Checks whether the process that this node knows by this id is still there, because another one
-/// wants to take its place.
+/// Checks whether the process that this node knows by the id of `joiner` is still there, because
+/// `joiner` wants to replace it.
 ///
 /// # Errors
 ///
@@ -41,7 +45,7 @@ pub(crate) fn contest(
     let is_missed = matches!(member.state.liveness, Liveness::Away | Liveness::Down);
     if is_missed && member.name != joiner.name && member.path.source != from.addr {
         // A host rarely gets a new name and a new address at once, but a copy does. If the copy
-        // took its place, no alarm would say that the host is missing.
+        // replaced the absent member, no alarm would say that its host is missing.
         return Err(DropReason::SameIdentity);
     }
     // Only one process can use an address, so the known one has ended.
@@ -88,7 +92,8 @@ pub(crate) fn on_denied(
 ) {
     // A liar could name any number of addresses where it denies.
     let is_trusted = members.is_established_at(by) || net.contacts().is_named_by_user(by);
-    // A member that has chosen the other process never meets this one, so it is enough to know it.
+    // A member that has chosen the other process never completes a handshake with this one. So it
+    // is enough that the member is in the table.
     let is_known = members.all_at(by).any(Member::is_present);
     if !(is_trusted || is_known && (!is_first || sessions.denials.has_waited(net.cx.now))) {
         return;
@@ -96,7 +101,7 @@ pub(crate) fn on_denied(
     sessions.denials.add(by, is_first, net.cx.now);
     // Few members send heartbeats to this node, so it must ask for the others that would deny it.
     let may_answer =
-        |it: &Member| it.is_established() && !sessions.denials.contains(it.path.source);
+        |member: &Member| member.is_established() && !sessions.denials.contains(member.path.source);
     for id in members.draw(2, &mut net.cx.rng, may_answer) {
         sync::pull(id, net);
     }

@@ -1,4 +1,20 @@
-//! Sessions: opening datagrams, the handshake, paths, and two processes with one identity.
+//! Finds out who has sent a datagram, and turns unknown senders into members.
+//!
+//! A datagram reaches `db1` that claims to come from `web3`. Its source address may be forged, it
+//! may be a replay, or it may come from a clone of `web3`. So higher layers get only the datagrams
+//! of a *session*, which is one process of a member, that has completed a handshake.
+//!
+//! | module | the question that it answers |
+//! |---|---|
+//! | [`sealing`] | Does the datagram open, and which member has sent it? |
+//! | [`handshake`], [`cookie`], [`peer`] | Does an unknown sender really receive at its address? |
+//! | [`identity`], [`denials`] | Two processes claim to be `web3`. Which one keeps the id? |
+//! | [`paths`] | `db1` has two addresses. Which one do the two members use? |
+//! | [`reroute`] | That path has failed. Is there another one? |
+//! | [`translation`] | The seed is a service address. What is the member's own address? |
+//! | [`advertised`] | Can others reach this node at the address that it advertises? |
+//!
+//! [`Sessions`] holds the state of all these.
 
 mod advertised;
 mod cookie;

@@ -1,5 +1,9 @@
-//! Two processes may reach each other at several addresses. They settle on one pair, and keep it
-//! while it works.
+//! Lets two members that can reach each other at several addresses settle on one pair, their
+//! *path*.
+//!
+//! `db1` has two networks, and `web1` says hello on both, while `db1` says hello to `web1` as well.
+//! If each of those handshakes were completed, the two could end up on different paths. So while a
+//! Join is under way on one path, the others wait. The two then keep their path while it works.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -19,21 +23,26 @@ use crate::proto::watch::Watch;
 use crate::wire::path::PathNote;
 use crate::wire::record::Packet;
 
-/// How long Joins at a secondary address are answered by a call back. A joining node sends two.
+/// How long this node answers Joins at a secondary address with a *call back*: a Hello from its
+/// primary address, which cannot float to another host. A joining node sends two Joins in this
+/// time. NAT may drop the Hello, so later Joins are accepted.
 const CALL_BACK_FOR: Duration = Duration::from_millis(450);
 
-/// How long an attempt is remembered after its end. Meanwhile the session gets no other one, so
-/// neither a broken path nor a liar can hold up a handshake again and again.
-const KEPT_FOR: Duration = Duration::from_secs(15);
+/// How long a Join or a call back is remembered after its end. Meanwhile the session gets no other
+/// such attempt, so neither a broken path nor a liar can hold up a handshake again and again.
+const ATTEMPT_MEMORY: Duration = Duration::from_secs(15);
 
-/// The most attempts of each kind. Further handshakes take the path that they come by.
+/// The most Joins that are remembered, and the most call backs. That bounds the memory. Further
+/// handshakes take the path by which they come.
 const ATTEMPTS_MAX: usize = 64;
 
-/// For this long after a handshake, a Welcome may belong to one that crossed it.
-const JUST_MET: Duration = Duration::from_millis(500);
+/// For this long after a handshake, a Join or Welcome may belong to another handshake that crossed
+/// it. Another address in that message is then no sign that a member has moved.
+const CROSSING_HANDSHAKES_FOR: Duration = Duration::from_millis(500);
 
-/// Unanswered probes after which another path to a member is welcome.
-const PROBES_BROKEN: u32 = 2;
+/// Unanswered probes after which a member's path counts as broken, so that a handshake at another
+/// address may replace it. One probe can just be lost.
+const PROBES_UNTIL_BROKEN: u32 = 2;
 
 /// The handshakes that are under way, by the session of the other side.
 #[derive(Debug, Default)]
@@ -93,7 +102,7 @@ impl Paths {
     }
 
     /// Returns whether this Join has crossed one of this node on another path, and must yield to
-    /// it. That of the lower session wins.
+    /// it. The Join of the lower session wins.
     pub(super) fn loses(&self, from: UnauthenticatedPeer, cx: &Context) -> bool {
         self.is_joining_elsewhere(from, cx.now)
             && cx.outbox.session() < from.header.session
@@ -110,43 +119,47 @@ impl Paths {
     }
 
     pub(crate) fn expire(&mut self, now: Timestamp) {
-        self.joins.retain(|_, join| now < join.until + KEPT_FOR);
-        self.calls.retain(|_, until| now < *until + KEPT_FOR);
+        self.joins.retain(|_, join| now < join.until + ATTEMPT_MEMORY);
+        self.calls.retain(|_, until| now < *until + ATTEMPT_MEMORY);
     }
 }
 
-/// Returns the member whose process this is, if this node has met it at any address.
-fn met(from: UnauthenticatedPeer, table: &Table) -> Option<&Member> {
+/// Returns the member whose process this is, if it has completed a handshake at any address.
+fn established_member(from: UnauthenticatedPeer, table: &Table) -> Option<&Member> {
     table.get(table.owner(from.header.session)?).filter(|member| member.is_established())
 }
 
 /// Returns whether this is just another address of a member whose known one works.
 pub(super) fn is_alias(from: UnauthenticatedPeer, table: &Table) -> bool {
-    met(from, table).is_some_and(|member| {
+    established_member(from, table).is_some_and(|member| {
         let probing = member.active_watch().and_then(Watch::probing);
         member.path.source != from.addr
             && member.state.liveness == Liveness::Up
             && !member.path.may_have_moved
-            && probing.is_none_or(|probing| probing.since_answer() < PROBES_BROKEN)
+            && probing.is_none_or(|probing| probing.since_answer() < PROBES_UNTIL_BROKEN)
     })
 }
 
 /// Returns whether a member has come by another path than the one that it has used for a while.
 pub(super) fn is_new_path(from: UnauthenticatedPeer, table: &Table, cx: &Context) -> bool {
-    met(from, table).is_some_and(|member| {
-        member.path.source != from.addr && cx.since(member.path.introduced) >= JUST_MET
+    established_member(from, table).is_some_and(|member| {
+        member.path.source != from.addr
+            && cx.since(member.path.introduced) >= CROSSING_HANDSHAKES_FOR
     })
 }
 
-/// Returns whether the sender of a Welcome can tell that this node has moved. A new acquaintance
-/// may only see it on another network than the neighbours do.
+/// Returns whether the sender of a Welcome can tell that this node has moved. A member that has
+/// only just completed its first handshake may see this node on another network than the neighbours
+/// do.
 pub(super) fn can_see_move(from: UnauthenticatedPeer, table: &Table, cx: &Context) -> bool {
     let is_other = |member: &Member| member.is_established() && member.path.source != from.addr;
-    met(from, table).is_some_and(|member| cx.since(member.path.introduced) >= JUST_MET)
+    established_member(from, table)
+        .is_some_and(|member| cx.since(member.path.introduced) >= CROSSING_HANDSHAKES_FOR)
         || cx.health.standing().0 != Standing::Connected
         || !table.neighbours().any(is_other)
 }
 
+/// Sends a question or an answer about addresses. It travels in a packet of records.
 pub(crate) fn send_note(
     to: NodeId,
     note: PathNote,

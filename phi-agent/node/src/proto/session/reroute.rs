@@ -1,4 +1,8 @@
-//! When the path to a living member fails, a node tries the address at which others reach it.
+//! Searches for another address of a live member when the usual path to it fails.
+//!
+//! `db1` has two networks, and `web1` reaches it over the first. If that network fails, `web1`
+//! hears only from others that `db1` is alive. So it asks some *helpers* at which address they
+//! reach `db1`, and tries that. A search repeats this in *rounds*, with growing pauses:
 //!
 //! ```text
 //!  this node                          helper        member
@@ -8,7 +12,7 @@
 //!     │◀──────────────────────────────── Challenge ────┤  the same process: the handshake goes on
 //! ```
 //!
-//! It also tries the local address of a member behind NAT, because the two may share a LAN.
+//! A round also tries the local address of a member behind NAT, because the two may share a LAN.
 //!
 //! Nothing about the member changes until that handshake is complete. So a search delays no
 //! verdict, and a refusal at the other address is not held against the member.
@@ -32,24 +36,28 @@ use crate::proto::table::{Member, Table};
 use crate::proto::watch::Watch;
 use crate::wire::path::PathNote;
 
-/// The most rounds that begin in one beat.
+/// The most rounds that begin in one beat. A failed network can cut this node off from hundreds of
+/// members at once, and their searches must not flood the helpers.
 const ROUNDS_PER_BEAT: usize = 4;
 
-/// The most members on new paths that wait for a second handshake.
+/// The most members on new paths that wait for a second handshake, whose Welcome tells this node
+/// its own address. One such answer is enough, so the list can be bounded.
 const SWITCHED_MAX: usize = 64;
 
-/// The random members that are asked in one round.
-const HELPERS: usize = 2;
+/// The random members that are asked in one round. Each round draws others, so a few are enough.
+const RANDOM_HELPERS_PER_ROUND: usize = 2;
 
-/// The pause between two rounds doubles up to so many intervals. Most broken paths have no
+/// The pause between two rounds doubles up to this many intervals. Most broken paths have no
 /// alternative, and may stay broken for days.
-const PAUSE_MAX: u32 = 64;
+const PAUSE_INTERVALS_MAX: u32 = 64;
 
-/// Unanswered probes after which the path to a neighbour is in doubt, if others vouch for it.
-const PROBES_UNANSWERED: u32 = 6;
+/// Unanswered probes after which a search begins for a neighbour that others vouch for. Fewer can
+/// be lost on a path that works.
+const PROBES_UNTIL_SEARCH: u32 = 6;
 
-/// How long a new path must be in use before a Welcome on it can show that this node has moved.
-const SETTLED: Duration = Duration::from_secs(1);
+/// How long a new path must be in use before the second handshake. An earlier Welcome would count
+/// as part of the first handshake, and could not show that this node has moved.
+const NEW_PATH_AGE_MIN: Duration = Duration::from_secs(1);
 
 /// The searches for other paths.
 #[derive(Debug, Default)]
@@ -70,7 +78,7 @@ struct Search {
     tried: Vec<SocketAddr>,
 }
 
-/// The word of `helper` that it reaches `member` at `addr`.
+/// The report of `helper` that it reaches `member` at `addr`.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Hint {
     pub(crate) helper: NodeId,
@@ -109,8 +117,8 @@ impl Reroutes {
         let Hint { helper, member: id, addr } = hint;
         let Some(search) = self.searches.get_mut(&id) else { return };
         // A lie must not make this node contact one address after the other.
-        let Some(place) = search.asked.iter().position(|asked| *asked == helper) else { return };
-        search.asked.swap_remove(place);
+        let Some(index) = search.asked.iter().position(|asked| *asked == helper) else { return };
+        search.asked.swap_remove(index);
         // The helper may share a host with the member, or have an IP version that this host lacks.
         let is_usable = table.get(helper).is_some_and(|helper| is_like(addr, helper.path.source));
         match table.get(id).filter(|_| is_usable) {
@@ -123,13 +131,13 @@ impl Reroutes {
         }
     }
 
-    /// Returns whether this Challenge shows the process of a lost member at an address on trial.
-    /// Any other agent there may belong to another cluster.
+    /// Returns whether this Challenge comes from the process of a lost member, at an address that
+    /// this round has tried. Any other agent there may belong to another cluster.
     pub(super) fn take_found(&mut self, from: UnauthenticatedPeer, table: &Table) -> bool {
         let search = table.owner(from.header.session).and_then(|id| self.searches.get_mut(&id));
         let Some(search) = search else { return false };
-        let place = search.tried.iter().position(|tried| *tried == from.addr);
-        place.map(|place| search.tried.swap_remove(place)).is_some()
+        let index = search.tried.iter().position(|tried| *tried == from.addr);
+        index.map(|index| search.tried.swap_remove(index)).is_some()
     }
 
     /// Records that member `id` has joined by a new path, at another address of this host than the
@@ -140,9 +148,11 @@ impl Reroutes {
         }
     }
 
-    /// Shakes hands on the new paths once more. Only a Welcome says where others see this node.
+    /// Repeats the handshake on the new paths, because only a Welcome says where others see this
+    /// node.
     fn ask_for_own_address(&mut self, table: &Table, net: &mut Transport) {
-        // A node that others have only joined has had no Welcome. It may be its own silent seed.
+        // If others have begun all handshakes, this node has had no Welcome, and does not know its
+        // own address. A seed that seems silent may then be this node itself.
         let has_silent_seed = || net.contacts().seeds().any(|seed| net.contacts().is_silent(seed));
         if net.cx.me.addr().is_none() && has_silent_seed() {
             let drawn = table.draw(1, &mut net.cx.rng, is_reached);
@@ -151,8 +161,8 @@ impl Reroutes {
             }
         }
         self.switched.retain(|id, since| {
-            let is_due = net.cx.since(*since) >= SETTLED;
-            if let Some(member) = table.get(*id).filter(|it| is_due && it.is_present()) {
+            let is_due = net.cx.since(*since) >= NEW_PATH_AGE_MIN;
+            if let Some(member) = table.get(*id).filter(|member| is_due && member.is_present()) {
                 net.start_handshake(member.path.source);
             }
             !is_due
@@ -175,10 +185,11 @@ impl Search {
         // Beats are not exact, so the round is due half an interval before its beat.
         let interval = net.cx.me.interval();
         self.next_round = net.cx.now + interval * self.pause - interval / 2;
-        self.pause = PAUSE_MAX.min(2 * self.pause);
+        self.pause = PAUSE_INTERVALS_MAX.min(2 * self.pause);
         self.tried.clear();
         self.try_at(member.addr, member, net);
-        let local = records.read(table, &net.cx).current(member.id).and_then(|it| it.local_addr);
+        let local =
+            records.read(table, &net.cx).current(member.id).and_then(|record| record.local_addr);
         if let Some(local) = local.filter(|local| is_like(*local, member.path.source)) {
             self.try_unverified(local, member, table, net);
         }
@@ -222,15 +233,17 @@ pub(crate) fn other_address(id: NodeId, failed: SocketAddr, table: &Table) -> Op
 /// Returns the members that seem to live, and that this node does not reach.
 fn lost_members(unanswered: impl Iterator<Item = NodeId>, table: &Table) -> BTreeSet<NodeId> {
     let unanswered = unanswered.filter(|id| table.get(*id).is_some());
-    let neighbours = table.neighbours().filter(|it| it.active_watch().is_some_and(is_broken));
-    neighbours.map(|it| it.id).chain(unanswered).collect()
+    let neighbours =
+        table.neighbours().filter(|member| member.active_watch().is_some_and(is_broken));
+    neighbours.map(|member| member.id).chain(unanswered).collect()
 }
 
 /// Returns whether a neighbour gives signs of life, but does not answer this node. A dead member
 /// gives none, so a death causes no search.
 fn is_broken(watch: &Watch) -> bool {
     let is_only_vouched_for = watch.probing().is_some_and(|probing| {
-        probing.since_answer() >= PROBES_UNANSWERED && probing.since_sign() < probing.since_answer()
+        probing.since_answer() >= PROBES_UNTIL_SEARCH
+            && probing.since_sign() < probing.since_answer()
     });
     watch.fault.is_some() || is_only_vouched_for
 }
@@ -246,13 +259,14 @@ fn helpers(lost: NodeId, records: &Records, table: &Table, net: &mut Transport) 
     if net.cx.health.standing().0 == Standing::CutOff || net.is_far_behind() {
         return Vec::new();
     }
-    let help = Help { observers: 0, random: HELPERS, is_retry: false };
+    let help = Help { observers: 0, random: RANDOM_HELPERS_PER_ROUND, is_retry: false };
     let mut chosen = helpers::choose(lost, help, is_reached, table, net);
     chosen.retain(|id| records.read(table, &net.cx).has_record(*id));
     chosen
 }
 
-/// Returns whether `addr` names one host, in the same way as `known`.
+/// Returns whether `addr` names a single host, and is of the same kind as `known`: the same IP
+/// version, and loopback only if `known` is.
 fn is_like(addr: SocketAddr, known: SocketAddr) -> bool {
     let ip = addr.ip();
     addr.is_ipv4() == known.is_ipv4()

@@ -1,4 +1,9 @@
-//! Keys: which datagrams are opened, and how members with different keys keep in touch.
+//! Opens datagrams, and keeps members in touch while their keys differ.
+//!
+//! You add a new key to `web1` before `db1` has it. `web1` *seals*, or encrypts, with its newest
+//! key, so `db1` cannot open its heartbeats and would soon call it down. So `db1` answers that it
+//! lacks the key, and `web1` uses an older one for `db1` until a later test of the new key
+//! succeeds.
 //!
 //! ```text
 //! parse ──▶ key is held ──▶ not the own session ──▶ sequence is new ──▶ opens ──▶ decode
@@ -31,13 +36,15 @@ use crate::seal::Ring;
 use crate::wire::codec::{self, Body};
 use crate::wire::{Cookie, Envelope, Header, Kind, Message, Refusal, Refused, SessionToken};
 
-/// The members that are asked about a new key in one beat. So a reload is no flood.
-const TRIED_AT_ONCE: usize = 8;
+/// The most members that are tested for the newest key in one beat, so that reloading the keys in a
+/// large cluster causes no flood.
+const KEY_TESTS_PER_BEAT: usize = 8;
 
-/// Between two new sessions of one process. A broken link in one direction looks the same.
-const RENEW_SPACING: Duration = Duration::from_mins(1);
+/// The least time between two new sessions of a process that seems restored from a snapshot. A link
+/// that is broken in one direction looks the same, and a new session does not mend that.
+const NEW_SESSION_SPACING: Duration = Duration::from_mins(1);
 
-/// A datagram that this node may believe, as far as its sender goes.
+/// A datagram that has been opened, with its sender.
 #[derive(Debug)]
 pub(crate) struct Opened<T = Message> {
     pub(crate) from: UnauthenticatedPeer,
@@ -70,11 +77,12 @@ pub(crate) fn open(
     let body = net.cx.outbox.open(&envelope)?;
     let from = UnauthenticatedPeer { addr, header, bytes: bytes.len() };
     let is_handshake = header.kind.is_handshake();
-    // A node that leaves meets further members only if none of the others has confirmed that.
+    // A node that leaves accepts handshakes only if no member has confirmed its leave, so that it
+    // searches for one.
     let is_searching = net.cx.me.leaving().is_some_and(|leaving| leaving.is_searching());
-    let may_meet = net.cx.me.is_running() || is_searching;
+    let may_handshake = net.cx.me.is_running() || is_searching;
     // A member that cannot open the leave message says so, and must get it again under another key.
-    if is_handshake && header.kind != Kind::Refused && !may_meet {
+    if is_handshake && header.kind != Kind::Refused && !may_handshake {
         return Err(DropReason::Leaving);
     }
     sessions.keys_may_differ |= header.key != net.cx.outbox.sealer().ring().sealing();
@@ -109,10 +117,10 @@ pub(crate) fn open(
 /// it is a member, and in plaintext only the member itself knows its session token.
 fn sender(addr: SocketAddr, envelope: &Envelope<'_>, table: &Table) -> Option<NodeId> {
     let member = table.sender(envelope.header.session, addr)?;
-    let is_it = envelope.header.key.is_key()
+    let is_genuine = envelope.header.key.is_key()
         || !envelope.header.kind.is_handshake()
             && member.path.tokens.is_some_and(|tokens| tokens.expected == envelope.session_token);
-    is_it.then_some(member.id)
+    is_genuine.then_some(member.id)
 }
 
 /// Checks that a sealed datagram is no copy of an earlier one.
@@ -136,7 +144,7 @@ pub(crate) fn on_keys(ring: &Ring, sessions: &mut Sessions, net: &mut Transport)
 }
 
 /// Asks some members that used another key whether they have the newest one. Without this, two
-/// members that met under an old key would both wait for the other one.
+/// members whose handshake used an old key would each wait for the other to switch.
 pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net: &mut Transport) {
     if !sessions.keys_may_differ {
         return;
@@ -146,7 +154,7 @@ pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net:
     let mut due: Vec<NodeId> = due.collect();
     let differ = members.iter().any(|member| member.seals.lacks(newest));
     sessions.keys_may_differ = differ;
-    for id in net.cx.rng.draw(&mut due, TRIED_AT_ONCE) {
+    for id in net.cx.rng.draw(&mut due, KEY_TESTS_PER_BEAT) {
         if !net.may(Limit::NewestKey, id, timing::NEWEST_KEY) {
             continue;
         }
@@ -173,7 +181,7 @@ pub(crate) fn renew_if_restored(sessions: &mut Sessions, table: &Table, net: &mu
     }
     log!(warn, "No member hears this one: beginning a new session");
     if let Some(start) = net.cx.me.step_over(net.cx.me.incarnation(), net.cx.now) {
-        sessions.renew_from = net.cx.now + RENEW_SPACING;
+        sessions.renew_from = net.cx.now + NEW_SESSION_SPACING;
         net.cx.begin_session(sessions.secret.next_session(net.cx.now));
         refute::announce_start(start, net);
     }
@@ -229,6 +237,6 @@ pub(crate) fn on_key_refused(
 /// Returns the cookie that only the member with this session token can give, also in plaintext.
 fn cookie_of(SessionToken(session_token): SessionToken) -> Cookie {
     let mut cookie = [0; 16];
-    cookie.iter_mut().zip(session_token).for_each(|(place, byte)| *place = byte);
+    cookie.iter_mut().zip(session_token).for_each(|(target, byte)| *target = byte);
     Cookie(cookie)
 }

@@ -1,4 +1,7 @@
-//! The state of the session layer.
+//! Holds the state of the session layer, and limits the challenges that it sends.
+//!
+//! Any host can send Hellos to `db1`, and each challenge in answer costs a keyed hash and a
+//! datagram. So `db1` counts its challenges, and a flood of Hellos leaves it time for its members.
 
 use std::time::Duration;
 
@@ -13,8 +16,9 @@ use super::translation::Translations;
 use crate::proto::leave_token::keyed;
 use crate::wire::Versions;
 
-/// The most challenges in a second. A large cluster that starts at once needs about as many.
-const CHALLENGES_MAX: u32 = 1_000;
+/// The most challenges in a second, which bounds the work that a flood of Hellos causes. A large
+/// cluster that starts at once needs about as many.
+const CHALLENGES_PER_SECOND_MAX: u32 = 1_000;
 
 /// The secret behind all cookies, and what this node knows about its own identity and keys.
 #[derive(Debug)]
@@ -30,7 +34,7 @@ pub(crate) struct Sessions {
     pub(super) renew_from: Timestamp,
     /// Whether a member may use another key than the newest one.
     pub(super) keys_may_differ: bool,
-    /// The challenges since this time.
+    /// When the current second began, and the challenges that were asked for since.
     challenges: (Timestamp, u32),
 }
 
@@ -56,6 +60,6 @@ impl Sessions {
             self.challenges = (now, 0);
         }
         self.challenges.1 += 1;
-        self.challenges.1 <= CHALLENGES_MAX
+        self.challenges.1 <= CHALLENGES_PER_SECOND_MAX
     }
 }

@@ -1,5 +1,9 @@
-//! A seed may be a service address that the network translates to some member. That member is
-//! listed under its own address if it answers there. Behind NAT it does not, and nothing changes.
+//! Finds the own address of a member that this node has reached through a service address.
+//!
+//! The seed of `web1` is 10.96.0.5, which the network translates to some member, as a Kubernetes
+//! Service does. This time, that is `db1`. If `web1` listed `db1` at 10.96.0.5, others would reach
+//! any member there. So `web1` asks `db1` at which address its datagram has arrived, and lists
+//! `db1` there if it answers there. Behind NAT it does not, and nothing changes.
 //!
 //! ```text
 //!  this node                        member
@@ -27,14 +31,17 @@ use crate::proto::send::{Transport, messages};
 use crate::proto::table::Table;
 use crate::wire::{Address, AddressNote, Message};
 
-/// The most members that are asked at a time.
-const ASKED_MAX: usize = 64;
+/// The most members that are asked at a time, which bounds the memory. A further member stays
+/// listed at the seed's address.
+const MEMBERS_ASKED_MAX: usize = 64;
 
-/// The most questions after one handshake.
+/// The most questions after one handshake. Datagrams can be lost, so one is not enough. But a
+/// member behind NAT never answers at its own address, so the questions must end.
 const QUESTIONS_MAX: u8 = 8;
 
-/// How long a member may take to answer. When a cluster starts, all ask the same busy seeds.
-const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+/// How long a member may take to answer before the question is repeated. That is long, because when
+/// a cluster starts, all members ask the same busy seeds.
+const ANSWER_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The members whose own address is not settled yet.
 #[derive(Debug, Default)]
@@ -58,16 +65,18 @@ struct Asked {
 }
 
 impl Translations {
-    /// Asks a member that this node has just met for its own address, if they met at a seed.
+    /// Asks a member for its own address, if it has just completed a handshake at the address of a
+    /// seed.
     pub(super) fn on_met(&mut self, id: NodeId, members: &mut Membership, net: &mut Transport) {
-        let member = members.get(id).filter(|it| self.local.is_some() && !it.path.advertises);
+        let member =
+            members.get(id).filter(|member| self.local.is_some() && !member.path.advertises);
         let Some(member) = member else { return };
         let (addr, source) = (member.addr, member.path.source);
         // Others may have told the address of a seed before they knew that it is translated.
         if addr != source && !member.path.is_translated && net.contacts().is_seed(addr) {
             list_at(source, id, members, net);
         }
-        if net.contacts().is_seed(source) && self.asked.len() < ASKED_MAX {
+        if net.contacts().is_seed(source) && self.asked.len() < MEMBERS_ASKED_MAX {
             self.ask(id, AddressNote::Question, members, net);
         }
     }
@@ -82,13 +91,13 @@ impl Translations {
     pub(crate) fn on_beat(&mut self, table: &Table, net: &mut Transport) {
         self.asked.retain(|id, asked| {
             let waited = net.cx.since(asked.last);
-            let wait = if asked.is_open { ANSWER_WITHIN } else { net.cx.me.interval() / 2 };
+            let wait = if asked.is_open { ANSWER_TIMEOUT } else { net.cx.me.interval() / 2 };
             if asked.questions < QUESTIONS_MAX && waited >= wait {
                 (asked.questions, asked.last, asked.is_open) =
                     (asked.questions + 1, net.cx.now, true);
                 send(*id, asked.note, table, net);
             }
-            asked.questions < QUESTIONS_MAX || net.cx.since(asked.last) < ANSWER_WITHIN
+            asked.questions < QUESTIONS_MAX || net.cx.since(asked.last) < ANSWER_TIMEOUT
         });
     }
 
@@ -139,9 +148,9 @@ impl Translations {
     ) -> Option<SocketAddr> {
         let id = members.owner(from.header.session)?;
         let claimed = self.asked.get(&id)?.claimed?;
-        let member = members
-            .get_mut(id)
-            .filter(|it| it.is_present() && [claimed, it.path.source].contains(&from.addr))?;
+        let member = members.get_mut(id).filter(|member| {
+            member.is_present() && [claimed, member.path.source].contains(&from.addr)
+        })?;
         let seed = member.path.source;
         list_at(claimed, id, members, net);
         self.ask(id, AddressNote::Translated(seed), members, net);
