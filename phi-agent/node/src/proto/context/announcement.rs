@@ -1,4 +1,8 @@
-//! The announcement of a graceful leave: which members were told, and which of them confirmed it.
+//! Tracks a graceful leave: which members were told, and which of them have confirmed it.
+//!
+//! You stop the agent of `db1` for an upgrade. If its leave message were lost, the others would
+//! report `db1` as down. So it repeats the message to the members that have not confirmed it, until
+//! enough have, or its time is up.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -7,8 +11,9 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 
-/// Confirmations after which the node may end.
-const CONFIRMED_MIN: usize = 2;
+/// Confirmations after which the announcement ends. Those members spread the leave by gossip, so
+/// this node need not wait for all that it has told.
+const CONFIRMATIONS_MIN: usize = 2;
 
 /// Whether the node takes part, is leaving, or has ended.
 #[derive(Debug)]
@@ -27,7 +32,7 @@ pub(crate) struct Announcement {
     confirmed: BTreeSet<NodeId>,
     /// The members that leave too, and have got this node's leave in answer to theirs.
     answered: BTreeSet<NodeId>,
-    /// Whether the node looks for any member that confirms, also among those that it has not met.
+    /// Whether the node looks for any member that confirms, even one that needs a handshake first.
     is_searching: bool,
     /// How long the node will be away, if this is a restart.
     back_within: Option<Duration>,
@@ -62,23 +67,23 @@ impl Announcement {
         self.notified.difference(&self.confirmed).copied().collect()
     }
 
-    /// Returns the members that know.
+    /// Returns the members that have confirmed the leave.
     pub(crate) fn confirmed(&self) -> impl Iterator<Item = NodeId> {
         self.confirmed.iter().copied()
     }
 
-    /// Records that `id` knows.
+    /// Records that `id` has confirmed the leave.
     pub(crate) fn confirm(&mut self, id: NodeId) {
         self.confirmed.insert(id);
     }
 
-    /// Returns whether enough members know, or the time for the announcement is up.
+    /// Returns whether enough members have confirmed, or the time for the announcement is up.
     pub(crate) fn is_over(&self, now: Timestamp) -> bool {
-        now >= self.until || self.confirmed.len() >= CONFIRMED_MIN.min(self.notified.len())
+        now >= self.until || self.confirmed.len() >= CONFIRMATIONS_MIN.min(self.notified.len())
     }
 
-    /// Returns whether the leave of `id` gets this one as its answer. Each member gets only one,
-    /// because the two would otherwise answer each other without end.
+    /// Returns whether this node answers the leave of `id` with its own leave. It does so only
+    /// once, because the two would otherwise answer each other without end.
     pub(crate) fn take_answer(&mut self, id: NodeId) -> bool {
         self.answered.insert(id)
     }

@@ -1,5 +1,17 @@
-//! What all layers above the table share: the time, this node's identity and health, the timers,
-//! the random numbers and the queue of outputs.
+//! Holds what all layers above the table share, which they get as `cx`.
+//!
+//! Suppose that `web1` finds a heartbeat of `db1` overdue. The code that decides this needs the
+//! time, must set a timer and send a probe, and should know whether `web1` itself has just stalled.
+//! It may use no clock or socket, because it must run in the simulator too. [`Context`] gives it
+//! all of that:
+//!
+//! | module | what it holds |
+//! |---|---|
+//! | [`myself`], [`announcement`] | this node's identity, and its graceful leave |
+//! | [`health`] | whether this node has stalled, or is cut off |
+//! | [`patience`] | the silence timeout for a member, which the code calls *patience* |
+//! | [`timers`], [`waits`] | what is due when, and why a verdict is still waiting |
+//! | [`outbox`] | the datagrams and events for the driver |
 
 mod announcement;
 mod health;
@@ -42,7 +54,7 @@ use waits::Waits;
 pub(crate) struct Context {
     /// The time of the input that is being handled. It never goes back.
     pub(crate) now: Timestamp,
-    /// How long the datagram has waited that is being handled, if it is one.
+    /// How long the current datagram has waited in the socket, if the input is a datagram.
     pub(crate) waited: Duration,
     pub(crate) me: Myself,
     pub(crate) health: Health,
@@ -58,7 +70,7 @@ pub(crate) struct Context {
 }
 
 impl Context {
-    /// Creates the side of a node that starts at `now`. All secrets and random numbers come from
+    /// Creates the context of a node that starts at `now`. All secrets and random numbers come from
     /// `seed`.
     pub(crate) fn new(config: Config, seed: &[u8; 32], now: Timestamp) -> Self {
         // One seed gives several secrets that reveal nothing about each other.
@@ -131,7 +143,8 @@ impl Context {
         Some(Presence { lasted: self.runs_for(), ..self.me.presence(self.outbox.session())? })
     }
 
-    /// Records that this node has met no other member since its start, although it looks for some.
+    /// Records that this node is cut off since its start: it looks for members, but has not
+    /// completed any handshake.
     pub(crate) fn stand_alone(&mut self) {
         if self.health.stand(Standing::CutOff, self.started, self.after(timing::HOLD)) {
             let event = self.event(Change::Standing(Standing::CutOff));
@@ -145,13 +158,14 @@ impl Context {
         self.outbox.begin_session(session_of(leave_token));
     }
 
-    /// Returns the patience with the member that `watch` is for.
+    /// Returns the silence timeout for the member that `watch` is for.
     pub(crate) fn patience(&self, watch: &Watch) -> Patience {
         Patience::of(self.me.config(), watch.interval, self.longest_stall(), watch.stall)
     }
 
-    /// Returns how long this node waits before it accuses `id`: the patience, or longer after
-    /// lapses. They delay only its own accusation, and not what it believes of others.
+    /// Returns how long this node waits before it accuses `id`: the silence timeout, or longer if
+    /// `id` has repeatedly fallen silent and come back. Such lapses delay only this node's own
+    /// accusation, and not its belief in the verdicts of others.
     pub(crate) fn learnt_patience(&self, id: NodeId, watch: &Watch) -> Patience {
         let patience = self.patience(watch);
         if self.expects_lapse(id, watch) {

@@ -1,7 +1,11 @@
-//! Who this node is, and how it answers claims about itself.
+//! Keeps this node's identity, and answers claims about it.
 //!
-//! It contradicts a false claim with a higher incarnation. Because it steps over any number that it
-//! is told, no lie and no damaged number stays.
+//! After a partition, `db1` hears that the others have declared it down. It must be able to
+//! overrule that everywhere, so it *refutes* the claim with a higher incarnation.
+//!
+//! If `db1` was restored from an old disk, the others even know a later start of it than it does.
+//! It then *steps over* that start: it continues with the next one. So no lie and no damaged
+//! counter can keep it out.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -23,7 +27,8 @@ pub(crate) struct Myself {
     pub(super) phase: Phase,
     /// Where other members see this node.
     seen_at: Option<SocketAddr>,
-    /// The address of this host at which the last such word arrived, if the driver has said so.
+    /// The address of this host at which the last report of `seen_at` arrived, if the driver has
+    /// said so.
     local: Option<SocketAddr>,
     /// The next refutation waits until then, so that no liar makes this node talk all the time.
     refute_from: Timestamp,
@@ -194,7 +199,8 @@ impl Myself {
         true
     }
 
-    /// Takes back that others see this node at `wrong`. It has not moved, so none must be told.
+    /// Replaces the address `wrong`, at which others seemed to see this node, with `own`. The node
+    /// has not moved, so no member needs to be told.
     pub(crate) fn correct_addr(&mut self, wrong: SocketAddr, own: SocketAddr) {
         if self.seen_at == Some(wrong) {
             self.seen_at = Some(own);

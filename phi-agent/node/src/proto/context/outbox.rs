@@ -1,4 +1,9 @@
-//! Everything that leaves the node: datagrams, events, and requests to the driver, in order.
+//! Queues everything that leaves the node: datagrams, events, and requests to the driver.
+//!
+//! One heartbeat can make `web1` send several datagrams and report that `db1` is back. The protocol
+//! does no IO, so it puts all of that into the [`Outbox`], in order. The driver must take it all
+//! before the next input. The outbox also seals the datagrams, numbers the events and keeps the
+//! counters.
 
 use std::borrow::Cow;
 use std::collections::{BTreeSet, VecDeque};
@@ -109,7 +114,7 @@ impl Outbox {
         self.transmit(to, sealed);
     }
 
-    /// The same for records.
+    /// Numbers and seals a packet of records, and queues it as a datagram.
     pub(crate) fn send_records(&mut self, to: SocketAddr, receiver: &Receiver, packet: &Packet) {
         let sealed = self.sealer.seal_records(&packet.encode(), receiver);
         self.transmit(to, sealed);
@@ -129,9 +134,9 @@ impl Outbox {
 
     /// Returns the members that the events of this input are about.
     pub(crate) fn subjects(&self) -> impl Iterator<Item = NodeId> {
-        self.queue
-            .iter()
-            .filter_map(|it| if let Output::Event(it) = it { Some(it.id) } else { None })
+        self.queue.iter().filter_map(|output| {
+            if let Output::Event(event) = output { Some(event.id) } else { None }
+        })
     }
 
     /// Numbers an event and queues it.

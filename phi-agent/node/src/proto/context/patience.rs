@@ -1,10 +1,16 @@
-//! How long a member may be silent before its silence counts.
+//! Computes the silence timeout, or *patience*: how long a member may be silent before it is
+//! accused.
+//!
+//! `db1` swaps, and sends its heartbeats seconds late. Or its observer `web1` swaps, and reads them
+//! late. Either way, a healthy `db1` looks dead, and one such *stall* is often followed by more. So
+//! a recent stall on either side extends the configured timeout P (η is the heartbeat interval):
 //!
 //! ```text
 //! patience = max(P, 1.2 η + 1.5 · longest stall of either side in the last 60 η) ≤ P + 6 η
 //! ```
 //!
-//! Before an accusation, a member with repeated lapses gets that upper limit.
+//! A member that has repeatedly fallen silent and come back (its *lapses*) gets that upper limit
+//! before this node accuses it.
 
 use std::time::Duration;
 

@@ -1,4 +1,8 @@
-//! Named deadlines. Each has one time at most, and the earliest comes first.
+//! Keeps all deadlines of a node, so that its driver needs only one timer.
+//!
+//! `web1` must send its next heartbeat, judge `db1` if nothing arrives, and repeat a hello to its
+//! seed, each at another time. Each such task is a [`Timer`] with at most one deadline, so setting
+//! it again replaces the old one. The driver wakes the node for the earliest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -21,11 +25,12 @@ pub(crate) enum Timer {
     Count(NodeId),
     /// The time is over in which this member can answer what others say about it.
     Answer(NodeId),
-    /// The same for a member that is not in the table yet.
+    /// The time is over in which a member that is not in the table yet can answer what others say
+    /// about it.
     Inquiry(NodeId),
     /// This member is not back in time, or has been gone for so long that it is forgotten.
     Gone(NodeId),
-    /// All datagrams that had arrived are read: their news can be told together.
+    /// All datagrams that had arrived are read, so their news can be sent together.
     Tell,
     /// The new members that were collected are told to the neighbours.
     Collect,
@@ -41,7 +46,8 @@ pub(crate) enum Timer {
     Repair,
     /// Records or host checks are due.
     Records,
-    /// A doubt or a batch of warnings is due.
+    /// The next warning that a member is silent is due, or the note to its other observers that
+    /// precedes one.
     Warnings,
     /// Repeat the leave message, or end its announcement.
     Leave,
