@@ -1,6 +1,12 @@
-//! How members are watched: the model, the threshold, and the pause that is tolerated.
+//! Holds the settings that decide when the silence of a member counts.
 //!
-//! Lengths that are not set are multiples of the interval that each subject promises.
+//! `web1` observes `db1`, whose heartbeats stop. `web1` accuses it only when two things hold:
+//!
+//! - The silence timeout, or *patience*, has passed. It follows from the tolerated pause.
+//! - φ has reached the threshold. A model computes φ from the earlier heartbeats of `db1`, so that
+//!   a bad link gets more time.
+//!
+//! Lengths that are not set are multiples of the interval that the *subject*, here `db1`, promises.
 
 use std::time::Duration;
 
@@ -11,36 +17,40 @@ use super::{Arrivals, NodeConfigError};
 use crate::proto::timing;
 use crate::wire::{INTERVAL_MAX, INTERVAL_MIN, Interval};
 
-/// The packet loss that is normal by default, and the most that can be normal.
+/// The packet loss of a link that is no finding by default, in millionths: 0.1 %.
 const NORMAL_LOSS_PPM: u32 = 1_000;
+
+/// The most loss that can count as normal, in millionths: 10 %. It also limits what another member
+/// can publish as its normal loss.
 const NORMAL_LOSS_PPM_MAX: u32 = 100_000;
 
 /// φ at which silence counts with the calibrated model: one gap in a hundred is longer. On a quiet
-/// network the patience decides, on a bad one φ does.
+/// network the silence timeout decides, and on a bad one φ does.
 const THRESHOLD_CALIBRATED: f64 = 2.0;
 
 /// φ at which silence counts with the normal model. \[Akka\] recommends 8 for a good network.
 const THRESHOLD_NORMAL: f64 = 8.0;
 
 /// The number of intervals in a window of the normal model, as in \[Akka\].
-const WINDOW: usize = 1_000;
+const WINDOW_INTERVALS: usize = 1_000;
 
 /// The acceptable pause of the normal model, in intervals of the subject. So two heartbeats may be
 /// lost without suspicion.
-const PAUSE_INTERVALS: u32 = 2;
+const ACCEPTABLE_PAUSE_INTERVALS: u32 = 2;
 
-/// The smallest standard deviation of the normal model: this part of the subject's interval.
+/// The subject's interval divided by this is the smallest standard deviation of the normal model.
 /// \[Akka\] assumes the same before it has measured anything.
-const MIN_STD_DEV_PART: u32 = 4;
+const MIN_STD_DEV_DIVISOR: u32 = 4;
 
 /// The tolerated pause in intervals of the subject, unless a profile or the operator sets another.
 const TOLERATED_INTERVALS: u32 = 2;
 
-/// How much longer the patience is than the tolerated pause, in quarters of an interval. A pause
-/// can begin one interval after the last heartbeat. The fifth quarter is for normal delays.
+/// How much longer the silence timeout is than the tolerated pause, in quarters of an interval. A
+/// pause can begin one interval after the last heartbeat. The fifth quarter is for normal delays.
 const PATIENCE_QUARTERS: u32 = 5;
 
-/// How much longer than the patience φ can hold back a verdict, in quarters of an interval.
+/// How much longer than the silence timeout φ can hold back a verdict, in quarters of an interval.
+/// The calibrated model must be exact for that long.
 const PHI_WAIT_QUARTERS: u32 = 7;
 
 const DAY: Duration = Duration::from_hours(24);
@@ -112,7 +122,11 @@ impl Default for Detection {
             model: ModelKind::Calibrated,
             alarms: Alarms::Default,
             tolerated: Tolerated::Intervals(TOLERATED_INTERVALS),
-            normal: NormalParameters { window: WINDOW, min_std_dev: None, acceptable_pause: None },
+            normal: NormalParameters {
+                window: WINDOW_INTERVALS,
+                min_std_dev: None,
+                acceptable_pause: None,
+            },
             trusts_refusals: true,
             normal_loss_ppm: NORMAL_LOSS_PPM,
             has_roving_probes: true,
@@ -233,7 +247,7 @@ impl Detection {
 
     /// Returns the normal loss if it is above the default. Only then must the neighbours know it.
     pub(crate) fn raised_normal_loss_ppm(&self) -> Option<u32> {
-        Some(self.normal_loss_ppm).filter(|it| *it > NORMAL_LOSS_PPM)
+        Some(self.normal_loss_ppm).filter(|ppm| *ppm > NORMAL_LOSS_PPM)
     }
 
     /// Returns the normal loss on the link to a member that has published `of_peer` as its own.
@@ -340,8 +354,10 @@ impl Detection {
         let NormalParameters { window, min_std_dev, acceptable_pause } = self.normal;
         let interval = interval.get();
         let config = NormalConfig::for_interval(interval)?
-            .with_acceptable_pause(acceptable_pause.unwrap_or(interval * PAUSE_INTERVALS))?
-            .with_min_std_dev(min_std_dev.unwrap_or(interval / MIN_STD_DEV_PART))?;
+            .with_acceptable_pause(
+                acceptable_pause.unwrap_or(interval * ACCEPTABLE_PAUSE_INTERVALS),
+            )?
+            .with_min_std_dev(min_std_dev.unwrap_or(interval / MIN_STD_DEV_DIVISOR))?;
         Normal::new(vec![0; window].into_boxed_slice(), config)
     }
 }

@@ -1,4 +1,11 @@
-//! The parameters of a node. Values that exist are legal.
+//! Holds the parameters of a node, and checks each when it is set.
+//!
+//! If the settings of `web1` ask for three observers, or a heartbeat every millisecond, its
+//! operator should get an error at the start. So these types refuse values that are out of range,
+//! and the protocol can use any [`Config`] without further checks.
+//!
+//! - [`detection`] and [`model`] say when a silence counts, and [`profile`] has presets for that.
+//! - [`safeguard`] and [`size_limit`] let the simulator switch rules off, and shrink limits.
 
 mod detection;
 mod model;

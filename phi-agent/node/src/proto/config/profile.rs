@@ -1,6 +1,8 @@
-//! Profiles for three kinds of network. A profile sets the interval and the tolerated pause.
+//! Offers presets for three kinds of network. A profile sets the interval and the tolerated pause.
 //!
-//! All other lengths of the protocol are parts of the interval, so these two numbers are enough.
+//! A silence of three seconds is alarming between `web1` and `web2` in one rack, but can be normal
+//! between two continents. An operator should not have to tune each timeout for that. Nearly all
+//! other lengths of the protocol are parts of the interval, so these two numbers are enough.
 
 use std::time::Duration;
 

@@ -1,7 +1,9 @@
-//! The protocol rules that protect members from a wrong verdict.
+//! Names the protocol rules that protect members from a wrong verdict, so that tests can switch
+//! each one off.
 //!
-//! The simulator can switch each of them off, to show what breaks without it. In a build without
-//! the simulator there are no switches.
+//! For example, [`Safeguard::Isolation`] keeps `web1` from accusing all its neighbours when its own
+//! cable is pulled. To show that the rule is needed, the simulator runs without it, and expects
+//! something to break. In a build without the simulator there are no switches.
 
 use std::time::Duration;
 
@@ -19,9 +21,9 @@ pub enum Safeguard {
     Isolation,
     /// A stall of the node itself is credited to all members.
     PauseCredit,
-    /// Patience grows with the node's own stalls.
+    /// The silence timeout grows with the node's own stalls.
     OwnStalls,
-    /// Patience grows with the stalls that the subject declares.
+    /// The silence timeout grows with the stalls that the subject declares.
     DeclaredStalls,
     /// Observers tell each other when they last heard the accused.
     Vouches,
@@ -41,7 +43,7 @@ pub enum Safeguard {
     IndirectProbes,
     /// Rumors are piggybacked on all messages.
     Riding,
-    /// Members that have just met compare their tables at once.
+    /// Members that have just completed a handshake compare their tables at once.
     HelloPull,
     /// Only a heartbeat that is newer than all before counts.
     Sequence,
@@ -73,15 +75,16 @@ pub enum Safeguard {
     RollCall,
     /// A member that gets answers from the subject of a trial tells the witnesses.
     Objections,
-    /// Such an answer can come through a member that has itself answered.
+    /// An answer that counts for the majority can come through a member that has itself answered.
     RelayedAnswers,
-    /// An address at which an earlier process has met a member is tried while that member counts.
+    /// An address at which an earlier process has completed a handshake is tried while its member
+    /// counts.
     VerifiedAddresses,
     /// A node whose neighbours are behind broken links compares its table with that of its helper.
     HelperPulls,
     /// Answers pass the newest proof of the majority on, so that only one member has to ask.
     SharedProofs,
-    /// Patience grows with a member that has repeatedly fallen silent and come back.
+    /// The silence timeout grows for a member that has repeatedly fallen silent and come back.
     Lapses,
     /// The last record and the leave of an absent member are sent until each neighbour has them.
     RepeatedNews,
@@ -99,7 +102,8 @@ pub enum Safeguard {
     Recheck,
     /// A member that stops hands the recent stops of others to the member that confirms it.
     Handover,
-    /// An equal digest of records from the helper around broken links counts as a neighbour's.
+    /// An equal digest of records from the preferred helper, which leads around broken links,
+    /// counts like one from a neighbour.
     BridgeDigest,
 }
 
