@@ -1,4 +1,9 @@
-//! What a mock answers to the datagrams of the agent.
+//! Answers the datagrams of the real agent, as the mock member that each is sent to.
+//!
+//! If the agent on `web1` probes `mock-00007` and gets no answer, it accuses that mock, and the
+//! test no longer measures a healthy cluster. So the mocks answer handshakes, probes and pulls as
+//! real members would. They ignore the agent's gossip, because they share one table that is always
+//! right.
 
 use std::net::{Ipv4Addr, SocketAddr};
 
@@ -26,7 +31,8 @@ impl Mocks {
     ) -> Option<()> {
         let index = Mock::index_at(to)?;
         let mock = self.all.get_mut(index).filter(|mock| !mock.is_dead)?;
-        let envelope = Envelope::parse(bytes).ok().filter(|it| it.header.key.is_key())?;
+        let envelope =
+            Envelope::parse(bytes).ok().filter(|envelope| envelope.header.key.is_key())?;
         let body = mock.sealer.open(&envelope).ok()?;
         self.agent = Some((from, envelope.header.session));
         let packet = match codec::decode(envelope.code, &body).ok()? {
@@ -132,10 +138,11 @@ impl Mocks {
         };
         let wanted = self.by_id.iter().filter(|(id, _)| differs(digest::part(**id)));
         let wanted = wanted.filter_map(|(_, index)| self.all.get(*index));
-        let (mut present, gone): (Vec<_>, Vec<_>) = wanted.partition(|it| it.down_at.is_none());
+        let (mut present, gone): (Vec<_>, Vec<_>) = wanted.partition(|mock| mock.down_at.is_none());
         let first = self.rng.below(present.len());
         present.rotate_left(first);
-        let reported: Vec<_> = gone.into_iter().chain(present).map(|it| it.presence(now)).collect();
+        let reported: Vec<_> =
+            gone.into_iter().chain(present).map(|mock| mock.presence(now)).collect();
         let mut rest = reported.as_slice();
         for _ in 0..pages::burst_max(self.all.len()) {
             let (members, count) = fit_page(rest, messages::LIST_BYTES);

@@ -1,4 +1,9 @@
-//! The table that all mocks share, and what they send unasked.
+//! Keeps the table that all mock members share, and sends what real members would send unasked.
+//!
+//! When the real agent on `web1` joins a cluster of 10,000, each member says hello to it, and its
+//! neighbours send it heartbeats and gossip. [`Mocks`] does the same for all its members. A test
+//! can also kill some mocks, warn of one or change a record, to measure what such news costs the
+//! agent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -22,8 +27,9 @@ use crate::wire::{
     Digest, Gossip, Hello, Identity, Message, Rumor, SharedProof, WireState, fit_rumors,
 };
 
-/// The least time from a death to its verdict. The verdicts on many take one more interval.
-const FOUND_AFTER: Duration = Duration::from_millis(2_250);
+/// The least time from the death of a mock to the verdict of the other mocks. It stands for the
+/// silence timeout of real observers. The verdicts on many mocks are spread over one more interval.
+const VERDICT_DELAY_MIN: Duration = Duration::from_millis(2_250);
 
 /// A cluster that has formed, for one real agent to join.
 #[derive(Debug)]
@@ -88,19 +94,19 @@ impl Mocks {
         Some(mocks)
     }
 
-    /// Returns the addresses of the first three.
+    /// Returns the addresses of the first three mocks.
     #[must_use]
     pub fn seeds(&self) -> Vec<SocketAddr> {
         self.all.iter().take(3).map(|mock| mock.addr).collect()
     }
 
-    /// Returns how many have shaken hands with the agent.
+    /// Returns how many mocks have completed a handshake with the agent.
     #[must_use]
     pub const fn met(&self) -> usize {
         self.met
     }
 
-    /// Returns how many observe the agent.
+    /// Returns how many mocks observe the agent.
     #[must_use]
     pub fn neighbours(&self) -> usize {
         self.neighbours.len()
@@ -116,7 +122,7 @@ impl Mocks {
     pub fn kill_quarter(&mut self, now: Timestamp) -> Vec<Name> {
         for index in (3..self.all.len()).step_by(4) {
             let later = INTERVAL / 50 * u32::try_from(self.rng.below(50)).unwrap_or(0);
-            self.wake(index, now + FOUND_AFTER + later);
+            self.wake(index, now + VERDICT_DELAY_MIN + later);
         }
         let dead = self.all.iter_mut().skip(3).step_by(4);
         let kill = |mock: &mut Mock| {
@@ -159,7 +165,7 @@ impl Mocks {
     /// Does what is due. Returns the datagrams to send, and when to call again.
     pub fn poll(&mut self, now: Timestamp) -> (Vec<Transmit>, Timestamp) {
         let mut news = Vec::new();
-        while let Some((due, index)) = self.timers.first().copied().filter(|it| it.0 <= now) {
+        while let Some((due, index)) = self.timers.first().copied().filter(|timer| timer.0 <= now) {
             self.timers.pop_first();
             news.extend(self.on_due(index, due, now).into_iter().flatten());
         }
@@ -167,7 +173,10 @@ impl Mocks {
             self.review(now);
             self.tell(&news);
         }
-        (std::mem::take(&mut self.outbox), self.timers.first().map_or(Timestamp::MAX, |it| it.0))
+        (
+            std::mem::take(&mut self.outbox),
+            self.timers.first().map_or(Timestamp::MAX, |timer| timer.0),
+        )
     }
 
     /// Returns the news of a verdict, if that was due.
@@ -214,7 +223,7 @@ impl Mocks {
         if self
             .all
             .get_mut(index)
-            .is_some_and(|it| !std::mem::replace(&mut it.is_established, true))
+            .is_some_and(|mock| !std::mem::replace(&mut mock.is_established, true))
         {
             self.met += 1;
             let wait = self.rng.part_of(INTERVAL);

@@ -1,4 +1,8 @@
-//! One mock member: who it is, and how far it has come with the agent.
+//! Holds one mock member: who it is, and how far its handshake with the real agent has come.
+//!
+//! The agent under test, say `web1`, must take `mock-00007` for a real member that has been running
+//! for a while. So each mock has an id, an address and a session of its own, and builds the
+//! heartbeats and table entries that a real member would.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -13,13 +17,17 @@ use crate::wire::{
     WireState,
 };
 
+/// The heartbeat interval of all mocks, which is the agent's default.
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
+/// The incarnation of all mocks, which never restart or refute.
 pub(super) const INCARNATION: Incarnation = Incarnation::of_start(1);
 
-/// The address of the first mock. The others follow it.
-const FIRST: Ipv4Addr = Ipv4Addr::new(127, 1, 0, 1);
+/// The address of the first mock. The others follow it, so an address gives the index of its mock.
+/// All are on loopback, so they need no setup.
+const FIRST_ADDRESS: Ipv4Addr = Ipv4Addr::new(127, 1, 0, 1);
 
-/// How long all mocks have been running at the origin of time.
+/// How long all mocks have been running at the origin of time, so that the agent joins a cluster
+/// that formed long ago.
 const AGE: Duration = Duration::from_hours(1);
 
 #[derive(Debug)]
@@ -54,7 +62,7 @@ impl Mock {
         };
         Some(Self {
             identity,
-            addr: (Ipv4Addr::from_bits(FIRST.to_bits() + u32::from(index)), port).into(),
+            addr: (Ipv4Addr::from_bits(FIRST_ADDRESS.to_bits() + u32::from(index)), port).into(),
             sealer: Sealer::new(SessionId::from_bits(bits()), ring),
             is_established: false,
             is_dead: false,
@@ -67,7 +75,7 @@ impl Mock {
     }
 
     pub(super) fn index_at(ip: Ipv4Addr) -> Option<usize> {
-        usize::try_from(ip.to_bits().checked_sub(FIRST.to_bits())?).ok()
+        usize::try_from(ip.to_bits().checked_sub(FIRST_ADDRESS.to_bits())?).ok()
     }
 
     pub(super) fn presence(&self, now: Timestamp) -> Presence {

@@ -1,7 +1,12 @@
-//! Thousands of mock members around one real agent, to measure what a large cluster costs it.
+//! Imitates thousands of members around one real agent, to measure what a large cluster costs it.
 //!
-//! Each has its own address, session and record, and seals its datagrams. They share one table, and
-//! send nothing to each other. So they cannot show how a cluster converges.
+//! How much memory and CPU time does `web1` need among 10,000 members? One machine cannot run that
+//! many agents. So one process plays all the others. Each *mock* has its own address, session and
+//! record, and seals its datagrams. The mocks share one table, and send nothing to each other, so
+//! they cannot show how a cluster converges.
+//!
+//! [`mock`] is one member, [`crowd`] sends what the mocks send unasked, and [`answers`] replies to
+//! the agent.
 
 mod answers;
 mod crowd;
