@@ -1,4 +1,9 @@
-//! Accusations: made, repeated, withdrawn; and the answers to those of others.
+//! Sends, repeats and withdraws this node's accusations, and answers those of other observers.
+//!
+//! Suppose that `web1` gets no answer from `db1`. Either `db1` is dead, or only their link is
+//! broken, and `web1` cannot tell which. So it sends an *accusation* to `db1` and to the other
+//! observers of `db1`. If `web2` still hears `db1`, it says so in a *vouch*, and `web1` withdraws
+//! the accusation. In the diagram, η is the heartbeat interval.
 //!
 //! ```text
 //!  accuser ── accusation(round) ──▶ subject    ──▶ refutes with a higher incarnation
@@ -28,7 +33,7 @@ use crate::proto::timing;
 use crate::proto::watch::{Accusing, Probing};
 use crate::wire::{Accusation, Grounds, Rumor, Span, WireState};
 
-/// Accuses `id`, or repeats the accusation. Returns when to look again.
+/// Accuses `id`, or repeats the accusation. Returns when to call again.
 pub(crate) fn accuse(
     id: NodeId,
     grounds: Grounds,
@@ -46,7 +51,8 @@ pub(crate) fn accuse(
     let is_new = watch.accusing.is_none();
     let accusing = watch.accusing.get_or_insert_with(begun);
     let (grounds, round) = (accusing.grounds(), accusing.round());
-    // A silent member is deaf too, and may be accused of that first. Its silence says more.
+    // A silent member is deaf too, and may be accused of that first. Once the timeout has passed,
+    // the accusation names the silence, which says more.
     let grounds = if is_silent && grounds == Grounds::Deaf { Grounds::Silent } else { grounds };
     let grounds = if is_frozen && grounds == Grounds::Silent { Grounds::Frozen } else { grounds };
     let flood_at = accusing.since() + timing::ACCUSE_FLOOD.of(net.cx.me.interval());
@@ -60,7 +66,7 @@ pub(crate) fn accuse(
             messages::send_rumor(concerned, Rumor::Accusation(accusation), members, net);
         }
     }
-    // This node's own accusation is among them.
+    // This node counts as one of the accusers.
     let accusers = members.get(id).map_or(0, |m| m.claims.votes.against(incarnation, now).count());
     let Some(accusing) = members.watch_mut(id).and_then(|watch| watch.accusing.as_mut()) else {
         return Timestamp::MAX;
@@ -74,8 +80,8 @@ pub(crate) fn accuse(
     next
 }
 
-/// Returns the members that an accusation of `id` concerns: itself, its observers, and those that
-/// decide in their place.
+/// Returns the members that must get an accusation of `id`: that member itself, its observers, and
+/// the voters that replace lost observers.
 fn concerned(id: NodeId, table: &Table, cx: &Context) -> BTreeSet<NodeId> {
     let mut concerned = table.observers(id);
     concerned.extend(table.voters(id, cx.now));
@@ -84,7 +90,7 @@ fn concerned(id: NodeId, table: &Table, cx: &Context) -> BTreeSet<NodeId> {
     concerned
 }
 
-/// Withdraws this node's own accusation of `id`, if there was a sign since.
+/// Withdraws this node's own accusation of `id`, if `id` has given a sign of life since.
 pub(crate) fn retract_if_answered(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(watch) = members.watch_mut(id) else { return };
     let Some(accusing) = watch.accusing else { return };
@@ -114,6 +120,8 @@ pub(crate) fn retract_if_answered(id: NodeId, members: &mut Membership, net: &mu
     verdict::count(id, members, net);
 }
 
+/// Handles an accusation by another member. Refutes it if it is about this node, and counts it as a
+/// vote if it is about a third member.
 pub(crate) fn on_accusation(
     from: Sender,
     accusation: &Accusation,
@@ -131,7 +139,8 @@ pub(crate) fn on_accusation(
         return Err(DropReason::Gone);
     }
     if is_unmet_and_silent(from, accusation, members, net) {
-        // No other member may have met this process, so the accuser would wait for them forever.
+        // Perhaps only the accuser has ever had a handshake with this process. It would then wait
+        // forever for the votes of other members.
         if net.may(Limit::Contradiction, accuser, timing::REFUTE_SPACING) {
             let gone = Rumor::Found { id: subject, incarnation, wire_state: WireState::Down };
             messages::send_rumor(accuser, gone, members, net);
@@ -139,11 +148,12 @@ pub(crate) fn on_accusation(
         return Ok(());
     }
     if members.has_forgotten(subject, incarnation) {
-        lookup::send_absence(accuser, subject, members, net); // it was cut off at that time
+        lookup::send_absence(accuser, subject, members, net); // the accuser has missed that
     }
     let known = members.get(subject).ok_or(DropReason::Unknown)?;
     if !known.is_present() && incarnation.start == known.state.incarnation.start {
-        // Both say that it is gone. The accuser only knows a later incarnation.
+        // This node and the accuser both say that the subject is gone. The accuser only knows a
+        // later incarnation.
         let gone = State { incarnation, ..known.state };
         members.apply(subject, gone, Some(accuser), net);
     }
@@ -171,8 +181,8 @@ pub(crate) fn on_accusation(
     Ok(())
 }
 
-/// Returns whether the accused process is one that this node could not reach since the accuser
-/// reported it.
+/// Returns whether only the accuser has reported the accused process, and this node's hellos to
+/// that process have gone unanswered for a long time.
 fn is_unmet_and_silent(
     from: Sender,
     accusation: &Accusation,
@@ -180,19 +190,21 @@ fn is_unmet_and_silent(
     net: &Transport,
 ) -> bool {
     let Accusation { subject, incarnation, .. } = *accusation;
-    let is_later = members.last_incarnation(subject).is_none_or(|it| it.start < incarnation.start);
-    let then = net.cx.now - verdict::UNMET;
-    let place = members.sources().place(subject, from.id, then);
-    let is_silent = place.is_some_and(|addr| net.contacts().is_silent(addr));
+    let is_later =
+        members.last_incarnation(subject).is_none_or(|last| last.start < incarnation.start);
+    let then = net.cx.now - verdict::HANDSHAKE_WAIT;
+    let reported_addr = members.sources().place(subject, from.id, then);
+    let is_silent = reported_addr.is_some_and(|addr| net.contacts().is_silent(addr));
     !members.is_present(subject) && is_later && is_silent
 }
 
-/// Answers an accusation with the age of this node's own last sign, if it had one recently.
+/// Answers an accusation with a vouch, if this node has had a recent sign of life from the subject.
 fn vouch_if_heard(accuser: NodeId, accusation: &Accusation, table: &Table, net: &mut Transport) {
     let Accusation { subject, grounds, .. } = *accusation;
     let Some(watch) = table.watch(subject) else { return };
     let (life, heard) = watch.signs.to_tell();
-    // The answer must fit the accusation: was it heard, or does it hear?
+    // The vouch must fit the accusation. Against silence, the subject must have sent something.
+    // Against deafness, it must have answered something.
     let sign = if grounds == Grounds::Deaf { heard } else { life };
     let patience = net.cx.patience(watch).length;
     if sign.is_none_or(|sign| net.cx.since(sign) >= patience)
@@ -200,7 +212,7 @@ fn vouch_if_heard(accuser: NodeId, accusation: &Accusation, table: &Table, net: 
     {
         return;
     }
-    // All that decide need to know it, not only the accuser.
+    // All voters need the vouch, not only the accuser.
     let mut askers = table.voters(subject, net.cx.now);
     askers.insert(accuser);
     askers.remove(&net.cx.me.id());
@@ -228,6 +240,7 @@ fn correct(subject: NodeId, accuser: NodeId, table: &Table, net: &mut Transport)
     );
 }
 
+/// Handles the message with which another observer withdraws its accusation of `subject`.
 pub(crate) fn on_retraction(
     from: Sender,
     (subject, round): (NodeId, u64),

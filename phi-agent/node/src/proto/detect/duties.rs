@@ -1,5 +1,9 @@
-//! Which members this node watches: its neighbours on the rings, and for a while those whose
-//! observers are suspected or do not answer.
+//! Chooses the members that this node watches.
+//!
+//! Normally, `web1` watches only its neighbours on the rings. But if `db1` dies together with its
+//! observers, as when a rack loses power, no member is left to accuse it. So while those observers
+//! are suspected or do not answer, the next members on the rings *take over*, and watch `db1` for a
+//! while.
 
 use std::time::Duration;
 
@@ -34,7 +38,7 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
     }
     for id in neighbours {
         begin(id, members, net);
-        // This node may have watched it in place of others before.
+        // If this node has only taken the member over so far, the watch becomes permanent.
         if let Some(watch) = members.watch_mut(id) {
             watch.duty.keep();
         }
@@ -51,10 +55,11 @@ pub(crate) fn review(members: &mut Membership, net: &mut Transport) {
     }
 }
 
-/// Returns whether the watch over a member goes on although it is no neighbour. An accusation of
-/// silence is brought to its end, because the new observers may never have met the member.
+/// Returns whether this node must keep watching a member that is not its neighbour. It does so
+/// while it accuses the member of silence, because the new observers may never have had a handshake
+/// with that member.
 fn must_continue(watch: &mut Watch, now: Timestamp) -> bool {
-    if watch.accusing.is_some_and(|it| it.grounds() != Grounds::Deaf) {
+    if watch.accusing.is_some_and(|accusing| accusing.grounds() != Grounds::Deaf) {
         watch.duty.take_over(now);
     }
     watch.duty.must_continue(watch.accusing.is_some(), now)
@@ -80,7 +85,7 @@ fn begin(id: NodeId, members: &mut Membership, net: &mut Transport) {
     if members.watch(id).is_some() {
         return;
     }
-    // Its turn is the middle of the longest gap between the others.
+    // The new neighbour gets its heartbeat in the middle of the longest gap between the others.
     let turn = turn(members, &net.cx);
     if members.get(id).is_none() {
         return;
@@ -112,9 +117,9 @@ fn end(id: NodeId, members: &mut Membership, cx: &mut Context) {
     members.end_watch(id);
 }
 
-/// Looks soon for members whose observers seem to be lost.
+/// Sets the timer for [`take_over`], because some observers seem to be lost.
 pub(crate) fn plan_takeover(cx: &mut Context) {
-    // One look covers all suspicions that arise together.
+    // One search covers all suspicions that arise together.
     if !cx.timers.contains(Timer::Takeover) {
         cx.timers.set(Timer::Takeover, cx.after(timing::TAKEOVER_LOOK));
     }
@@ -122,14 +127,16 @@ pub(crate) fn plan_takeover(cx: &mut Context) {
 
 /// Watches for a while the members that have too few observers left.
 ///
-/// A new observer must wait for `tolerate-pause` like any other. So it begins before the old ones
-/// are accused, or a lost half of the cluster would take one such wait after the other.
+/// A new observer must wait for `tolerate-pause` like any other. So it begins before the old
+/// observers are accused. If it began later, the loss of half a cluster would take several such
+/// waits in a row.
 pub(crate) fn take_over(members: &mut Membership, net: &mut Transport) {
-    // No member answers a node that is cut off, so it would take over one after the other.
+    // No member answers a node that is cut off, so that node would take over one member after the
+    // other.
     if net.cx.health.standing().0 == Standing::CutOff {
         return;
     }
-    // If half of a cluster is suspected, no member can watch all that need it.
+    // If half of a cluster is suspected, no member can watch all members that need an observer.
     let most = 2 * net.cx.me.config().observers.get();
     for id in members.orphans(net.cx.now).into_iter().take(most) {
         begin(id, members, net);

@@ -1,4 +1,11 @@
-//! What heartbeats, probes and other messages show: that a member is alive, and hears this node.
+//! Handles heartbeats, probes, their answers, and requests to probe another member.
+//!
+//! `web1` must know two things about its neighbour `db1`, because a link can fail in one direction.
+//! Any new message from `db1` shows that `db1` is alive. But only an ack, or a heartbeat that
+//! echoes one from `web1`, shows that `db1` hears `web1`. This module records both.
+//!
+//! It also makes this node a *helper*. If `web2` cannot reach `db1`, it sends a relay request to
+//! `web1`. `web1` then probes `db1`, and vouches for it to `web2` when the ack arrives.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -23,8 +30,9 @@ use crate::proto::table::{Member, Sender, Table, digest};
 use crate::proto::timing;
 use crate::wire::{Ack, Heartbeat, Message, Probe, Relay, SharedProof, Span};
 
-/// The times in messages are whole numbers of this, rounded down.
-const TICK: Duration = Duration::from_micros(1);
+/// Messages round times down to a multiple of this. It is added to an echoed time, or the probe
+/// could seem older than the claim that it was sent to check.
+const WIRE_TIME_RESOLUTION: Duration = Duration::from_micros(1);
 
 /// Records that a member itself has sent something. `is_fresh` says that it is a sign of life.
 ///
@@ -45,7 +53,7 @@ pub(crate) fn hear(
     }
     let member = members.get(id).ok_or(DropReason::Unknown)?;
     net.detours.on_heard(id);
-    // It could not send this without accepting this process.
+    // The member could not send this message if it still refused this process.
     net.refusals.remove(member.path.source);
     let State { incarnation: known, liveness, .. } = member.state;
     if incarnation < known {
@@ -56,7 +64,7 @@ pub(crate) fn hear(
         && let Some(watch) = members.watch_mut(id)
         && watch.record_life(from.arrived)
     {
-        // It was away for long, so what it says about others may be old.
+        // The member was silent for long, so what it says about others may be old.
         members.on_return(id, &net.cx);
     }
     if incarnation > known {
@@ -84,8 +92,9 @@ pub(crate) fn compare(
 ) {
     let differs = heartbeat.table != digest::whole(&members.digest(net.cx.me.incarnation()));
     let Some(watch) = members.watch_mut(id) else { return };
-    // One difference may be news that is still on its way. Members that have just met do not wait,
-    // which the test `long_a_death_during_a_pause_is_known_soon` needs.
+    // One difference may be news that is still on its way. Members that have just become neighbours
+    // do not wait for a second one, which the test `long_a_death_during_a_pause_is_known_soon`
+    // needs.
     let differs_again = watch.note_table(differs);
     let has_just_met = heartbeat.hello
         && !join::is_starting(heartbeat.sent.0.get(), &net.cx)
@@ -110,7 +119,7 @@ pub(crate) fn on_heartbeat(
     let is_fresh = is_newer || !sequence;
     hear(from, heartbeat.incarnation, is_fresh, members, net)?;
     if !members.is_present(id) {
-        // It does not know that it was given up, or its refutation was lost.
+        // The sender does not know that this node lists it as absent, or its refutation was lost.
         claims::notify(id, timing::NOTICE_SPACING_BEATS, members, net);
         return Ok(());
     }
@@ -155,7 +164,7 @@ pub(crate) fn on_probe(
     }
     let heard = hear(from, probe.incarnation, true, members, net);
     if !net.cx.me.is_running() {
-        messages::send_leave(from.id, members, net); // it has not heard the leave message yet
+        messages::send_leave(from.id, members, net); // the sender has missed the leave
         return heard;
     }
     // The answer goes out first, also to a stale incarnation: this node is there.
@@ -187,7 +196,7 @@ pub(crate) fn on_ack(
     hear(from, ack.incarnation, true, members, net)?;
     let sent = net.cx.time_of(ack.echo);
     if let Some(mut member) = members.get_mut(id) {
-        let asked = sent + TICK;
+        let asked = sent + WIRE_TIME_RESOLUTION;
         member.on_answer(asked, net.cx.now);
         verify::on_answer(&mut member, asked, &mut net.cx);
     }
@@ -201,7 +210,7 @@ pub(crate) fn on_ack(
     if let Some(proof) = ack.proof {
         majority::on_shared((id, sent), proof, members, &net.cx);
     }
-    // Its answer shows both: it is alive, and it heard the probe.
+    // The ack shows that the member is alive, and also that it has heard the probe.
     let ages = [arrived, sent].map(|mark| Span::of(net.cx.since(mark)));
     let askers = with_regular_askers(id, relays.take(id), members, net);
     for asker in &askers {
@@ -259,6 +268,7 @@ fn vouch_receivers(
     receivers
 }
 
+/// Handles the request of another member to probe a subject on its behalf.
 pub(crate) fn on_relay(
     from: Sender,
     relay: Relay,
@@ -282,12 +292,14 @@ pub(crate) fn on_relay(
     Ok(())
 }
 
-/// Asks one further helper, because this node may be on the same side of a cut as the `asker`. So
-/// the way around the cut becomes known to all.
+/// Passes a relay request on to one further helper, because the broken links that separate the
+/// `asker` from the subject may also separate this node from it. The vouch that comes back shows
+/// each helper a route to the subject.
 fn pass_on(subject: NodeId, asker: NodeId, is_first: bool, table: &Table, net: &mut Transport) {
     let is_other = |helper: &NodeId| ![asker, subject].contains(helper);
     let helper = match net.route(subject, table) {
-        // A relayed vouch leaves a request open, so a route must also serve those that follow the first.
+        // A relayed vouch leaves a request open, so a route must also serve the later requests
+        // about the same subject.
         Some(via) => Some(via)
             .filter(is_other)
             .filter(|_| net.may(Limit::PassOn, subject, timing::PASS_ON_SPACING)),

@@ -1,7 +1,12 @@
-//! Heartbeats: sent to every neighbour in its turn to feed its detector.
+//! Sends one heartbeat in each interval to each neighbour.
 //!
-//! Only heartbeats that the subject itself sent count, each number once and in order. Everything
-//! that must be said between two beats goes by other messages, which feed no detector.
+//! `web1` notices the death of `db1` because the heartbeats of `db1` stop. It learns from their
+//! timing how long a silence is normal, so they must be regular. One round of heartbeats is a
+//! *beat*, and each neighbour has a fixed time in it, its *turn*.
+//!
+//! The detector of `web1` counts only heartbeats that `db1` itself has sent, each number once and
+//! in order. News that cannot wait for the next beat goes in other messages, which feed no
+//! detector.
 
 use phi_core::Timestamp;
 
@@ -30,7 +35,8 @@ pub(crate) fn begin_beat(due: Timestamp, table: &Table, cx: &mut Context) {
 
 /// Sends the heartbeat of this beat to a neighbour.
 pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
-    // One number is enough to notice a difference. A pull then carries all parts.
+    // One hash of the whole table is enough to notice a difference. A pull then carries the hashes
+    // of its parts.
     let table = digest::whole(&members.digest(net.cx.me.incarnation()));
     let asked = members.watch(id).and_then(Watch::echoed_arrival);
     let proof = asked.and_then(|arrived| majority::share(id, arrived, members, &net.cx));
@@ -56,6 +62,6 @@ pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let is_first = heartbeat.hello;
     messages::send(id, Message::Heartbeat(heartbeat), members, net);
     if is_first {
-        lookup::tell_newest(id, members, net); // it may have been cut off at that time
+        lookup::tell_newest(id, members, net); // it may have missed that in a partition
     }
 }

@@ -1,4 +1,22 @@
-//! Failure detection: heartbeats, probes, accusations and the verdict.
+//! Decides that a member has failed, from heartbeats, probes and the votes of its observers.
+//!
+//! Suppose that `db1` dies. Only its few neighbours, its *observers*, expect heartbeats from it.
+//! When one is late, the observer `web1` probes `db1`, and accuses it after a timeout. But the
+//! fault may be that of `web1` or of its link, so `db1` is down only when most observers accuse it.
+//!
+//! | module | what it does |
+//! |---|---|
+//! | [`duties`] | chooses the members that this node watches |
+//! | [`heartbeat`] | sends heartbeats to those members |
+//! | [`hearing`] | handles their heartbeats, probes and answers |
+//! | [`judge`] | decides for one watched member whether to probe or accuse it now |
+//! | [`probe`] | sends probes, directly and through helpers |
+//! | [`relays`] | remembers which members wait for the result of this node's probes |
+//! | [`relayed_vouch`] | passes such a result back over several helpers |
+//! | [`accuse`] | sends and answers accusations |
+//! | [`verdict`] | counts the accusations, and makes a member suspect or down |
+//! | [`isolation`] | notices that this node is the one that is cut off |
+//! | [`stalls`] | notices that this node is the one that is late |
 
 pub(crate) mod accuse;
 pub(crate) mod duties;

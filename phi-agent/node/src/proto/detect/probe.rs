@@ -1,4 +1,12 @@
-//! Questions whether a member is there: asked directly, and through others.
+//! Sends probes to members that may have failed, and handles ICMP "port unreachable".
+//!
+//! A heartbeat of `db1` that does not reach `web1` may only be lost. So `web1` sends *probes*,
+//! which `db1` must answer at once. Perhaps only their direct link is broken, so `web1` also asks
+//! other members, its *helpers*, to probe `db1`. If only the agent of `db1` has died, its host
+//! refuses the probes, and `web1` need not wait for the timeout.
+//!
+//! After a partition, each side lists the other as down, and no heartbeats cross any more. To
+//! notice when it heals, this node also keeps probing members that are down, at a low rate.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -22,16 +30,19 @@ use crate::proto::timing;
 use crate::proto::watch::ProbeWait;
 use crate::wire::Header;
 
-/// All members together ask one member that is down each 1/8 interval.
-const DEAD_ASKED_BY: u32 = 8;
+/// Probes that all members together send in one interval to members that are down. The rate is
+/// shared, so that a dead host gets no more traffic from a large cluster than from a small one.
+const DOWN_PROBES_PER_INTERVAL: u32 = 8;
 
-/// A node without a majority tries to ask all that are down within so many intervals, …
-const DEAD_ROUND: u32 = 8;
+/// Intervals in which a node without a majority tries to probe each member that is down. One healed
+/// link can bring its majority back, so it should find that link soon.
+const INTERVALS_TO_PROBE_ALL_DOWN: u32 = 8;
 
-/// … but asks at most so many times as often as usual.
-const DEAD_SPEEDUP_MAX: u32 = 8;
+/// How many times its usual rate a node without a majority may use for those probes. This bounds
+/// the traffic when hundreds of members are down.
+const DOWN_PROBE_SPEEDUP_MAX: u32 = 8;
 
-/// Asks `id` whether it is there, if a probe is due. Returns when the next one is.
+/// Probes `id`, if a probe is due. Returns when the next one is due.
 pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> Timestamp {
     let Some(watch) = members.watch_mut(id) else { return Timestamp::MAX };
     let slack = net.slack_of(watch);
@@ -48,7 +59,8 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     // More probes than two in a round trip would only add to the load that makes it long.
     let interval = net.cx.me.interval();
     let spacing = spacing.of(interval).max(slack / 6).min(interval);
-    // The same holds for the member's backlog. Four probes still fit into the time that it gains.
+    // The same holds for a member that is behind with its datagrams. Four probes still fit into the
+    // extra time that such a member gets.
     let kind = if backlog / 2 > spacing { ProbeWait::WhileHeard } else { ProbeWait::Fixed };
     let spacing = spacing.max(backlog / 2);
     // Without jitter, all observers would ask at the same time.
@@ -66,19 +78,19 @@ pub(crate) fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) -> 
     next
 }
 
-/// Returns whether a refusal quotes what this node sent since it last heard `id`. Others are old or
-/// made up, because a session can be read off the wire.
-fn is_caused(quoted: &[u8], id: NodeId, table: &Table, cx: &Context) -> bool {
+/// Returns whether a refusal quotes what this node sent since it last heard `id`. Any other refusal
+/// is old or forged, because a session can be read off the wire.
+fn quotes_unanswered_datagram(quoted: &[u8], id: NodeId, table: &Table, cx: &Context) -> bool {
     let Ok(header) = Header::parse(quoted) else { return false };
     header.session == cx.outbox.session()
         && header.sequence <= cx.outbox.sealer().sequence()
         && table.get(id).is_some_and(|member| member.seals.is_unanswered(header.sequence))
 }
 
-/// Returns the members at `to` for which a datagram was meant that their host has refused.
+/// Returns the members at `to` that the refused datagram, whose start is `quoted`, was meant for.
 pub(crate) fn refusing(to: SocketAddr, quoted: &[u8], table: &Table, cx: &Context) -> Vec<NodeId> {
     let there = table.all_at(to).map(|member| member.id);
-    there.filter(|id| is_caused(quoted, *id, table, cx)).collect()
+    there.filter(|id| quotes_unanswered_datagram(quoted, *id, table, cx)).collect()
 }
 
 /// Handles a message "port unreachable": the host at `to` answers, but no process listens there.
@@ -88,7 +100,7 @@ pub(crate) fn on_unreachable(
     members: &mut Membership,
     net: &mut Transport,
 ) {
-    // Only a datagram of this session can have caused it.
+    // The refusal counts only if it quotes a datagram of this session.
     let own = net.cx.outbox.session();
     if Header::parse(quoted).is_ok_and(|header| header.session == own) {
         hello::on_refusal(to, members, net);
@@ -114,7 +126,8 @@ pub(crate) fn on_unreachable(
     let Some(watch) = members.watch_mut(id) else { return };
     let is_first = watch.doubt(net.cx.now).count_refusal(net.cx.now);
     net.cx.timers.set(Timer::Judge(id), net.cx.now);
-    // All observers ask now, so that their waits for a contradiction run at the same time.
+    // All observers probe now, so that they wait at the same time for an answer that would show the
+    // refusal to be forged.
     if is_first && net.may(Limit::Refusal, id, timing::REFUTE_SPACING) {
         for observer in members.unsuspected_observers(id, net.cx.now) {
             if observer != net.cx.me.id() {
@@ -125,15 +138,16 @@ pub(crate) fn on_unreachable(
 }
 
 /// Asks one of the members that are down whether it is back, so that partitions heal by themselves.
-pub(crate) fn ask_a_dead(members: &mut Membership, net: &mut Transport) {
+pub(crate) fn probe_next_down_member(members: &mut Membership, net: &mut Transport) {
     let down = members.iter().filter(|member| member.state.liveness == Liveness::Down);
     // They take turns, because only the link to one of them may have healed.
     let next = down.map(|member| member.id).min_by_key(|id| (*id <= net.last_searched, *id));
     let Some(id) = next else { return };
     net.last_searched = id;
-    // One that this node has not met since its start gets no question. If another member has its
-    // address now, silence says nothing about its host.
-    let source = members.get(id).filter(|it| it.is_established()).map(|it| it.path.source);
+    // Silence counts as evidence about the host only if a real probe goes to it. That needs a
+    // handshake since this node's start, and an address that no other member has taken.
+    let source =
+        members.get(id).filter(|member| member.is_established()).map(|member| member.path.source);
     if source.is_some_and(|source| members.at(source) == Some(id))
         && let Some(mut member) = members.get_mut(id)
     {
@@ -145,17 +159,17 @@ pub(crate) fn ask_a_dead(members: &mut Membership, net: &mut Transport) {
     net.cx.timers.set(Timer::Dead, net.cx.now + wait);
 }
 
-/// Returns the time between two questions to members that are down.
+/// Returns the time between two probes of members that are down.
 fn search_spacing(members: &Membership, cx: &Context) -> Duration {
     let interval = cx.me.interval();
     // The more members ask, the less often each of them needs to.
     let askers = u32::try_from(members.present_count() + 1).unwrap_or(u32::MAX);
-    let usual = (interval * askers / DEAD_ASKED_BY).max(interval);
+    let usual = (interval * askers / DOWN_PROBES_PER_INTERVAL).max(interval);
     if majority::may_judge(members, cx) {
         return usual;
     }
     // One healed link can bring the majority back, and no other member would find it.
     let down = u32::try_from(members.count(Liveness::Down)).unwrap_or(u32::MAX);
-    let wanted = interval * DEAD_ROUND / down.max(1);
-    wanted.clamp(usual / DEAD_SPEEDUP_MAX, usual)
+    let wanted = interval * INTERVALS_TO_PROBE_ALL_DOWN / down.max(1);
+    wanted.clamp(usual / DOWN_PROBE_SPEEDUP_MAX, usual)
 }

@@ -1,12 +1,16 @@
-//! Vouches that travel back over several helpers.
+//! Passes a vouch back over several helpers, when no single helper reaches both ends.
+//!
+//! Suppose that two sites keep only the link between `a1` and `b1`, and that `a2` observes `b2`.
+//! `a2` asks `a1` to probe `b2`, and `a1` passes that request on to `b1`. The vouch of `b1` must
+//! then travel back the same way, or `a2` would accuse a healthy member.
 //!
 //! ```text
 //!  observer ── relay ──▶ helper ── relay ──▶ helper ── probe ──▶ subject
 //!           ◀─ relayed ─        ◀─ vouch ──         ◀─ ack ───
 //! ```
 //!
-//! The last helper may have no link to the observer. A relayed vouch ends a suspicion as a vouch does, but
-//! the majority never learns of it: its proof needs a bound on the age, which each hop loosens.
+//! A relayed vouch ends a suspicion, as a direct vouch does. But it never counts for the majority,
+//! because that proof needs a bound on the age of each answer, and each hop loosens the bound.
 
 use super::accuse;
 use super::relays::Relays;
@@ -19,6 +23,7 @@ use crate::proto::stats::DropReason;
 use crate::proto::table::{Sender, Table};
 use crate::wire::{RelayedVouch, Rumor};
 
+/// Records a relayed vouch as a sign of life, and passes it on to the members that wait for it.
 pub(crate) fn on_relayed_vouch(
     from: Sender,
     news: RelayedVouch,
@@ -36,7 +41,7 @@ pub(crate) fn on_relayed_vouch(
     }
     let (life, heard) = (from.arrived - age.get(), from.arrived - heard.get());
     verify::on_answer(&mut member, heard, &mut net.cx);
-    keep_as_bridge(from.id, members, net);
+    prefer_helper_if_none(from.id, members, net);
     accuse::record_vouch(subject, life, Some(heard), members, net);
     pass_back(from, news, relays, members, net);
     Ok(())
@@ -57,15 +62,15 @@ pub(crate) fn pass_back(
     let Some(passed_back) = news.passed_back(net.cx.since(from.arrived)) else { return };
     let askers = relays.take_unanswered(news.subject, net.cx.now);
     for asker in askers.into_iter().filter(|asker| *asker != from.id) {
-        keep_as_bridge(from.id, table, net);
+        prefer_helper_if_none(from.id, table, net);
         net.detours.on_helped(asker, net.cx.me.interval(), net.cx.now);
         messages::send_rumor(asker, Rumor::RelayedVouch(passed_back), table, net);
     }
 }
 
-/// News needs a way across the broken links too. A bridge that exists stays, because a helper that
-/// has vouched for a neighbour is worth more.
-fn keep_as_bridge(helper: NodeId, table: &Table, net: &mut Transport) {
+/// Makes `helper` the preferred helper, because news needs a way across the broken links too. An
+/// existing preferred helper stays, because one that has vouched for a neighbour is worth more.
+fn prefer_helper_if_none(helper: NodeId, table: &Table, net: &mut Transport) {
     if net.bridge(table).is_none() {
         net.detours.on_vouch(helper, net.cx.now);
     }

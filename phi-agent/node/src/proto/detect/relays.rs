@@ -1,4 +1,7 @@
-//! Which members asked this node to probe which others. All of it is bounded.
+//! Remembers which members wait for the result of this node's probes.
+//!
+//! If `web1` cannot reach `db1`, it asks this node to probe `db1`. When the ack of `db1` arrives,
+//! this node must know that `web1` wants a vouch. One ack serves all members that have asked.
 
 use std::collections::BTreeMap;
 
@@ -7,10 +10,12 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::proto::stats::DropReason;
 
-/// The most subjects at a time.
+/// Members that this node probes for others at one time. It bounds the memory that a flood of
+/// requests can use. A request about a further member is dropped as `Busy`.
 const SUBJECTS_MAX: usize = 64;
 
-/// The most members that wait for the answer of one subject.
+/// Members that can wait for the answer of one subject. It bounds memory, and the number of vouches
+/// that one ack causes. A further request is dropped as `Busy`.
 const ASKERS_MAX: usize = 16;
 
 /// Members that wait for an answer, by subject.

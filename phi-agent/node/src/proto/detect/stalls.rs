@@ -1,4 +1,9 @@
-//! Is it this node itself that is late?
+//! Notices that this node itself was late, so that it does not blame other members for that.
+//!
+//! Suppose that `web1` swaps, and does not run for five seconds. When it wakes up, all its
+//! neighbours seem to have been silent for that long. Such a *stall* shows in timers that fire
+//! late, and in datagrams that have waited in the socket. `web1` remembers the stall, which extends
+//! its timeouts, and does not count that time as silence of its neighbours.
 
 use std::time::Duration;
 
@@ -19,15 +24,16 @@ pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
     }
 }
 
-/// Records a stall of this node that has just ended, before any datagram is read. Otherwise the
-/// gap that it leaves in a member's heartbeats could be taken for a lapse of that member.
+/// Records a stall of this node that has just ended. Call it before any datagram is read, or the
+/// gap that the stall leaves in a member's heartbeats could be taken for a lapse of that member.
 pub(crate) fn note_own_silence(cx: &mut Context) {
     if own_stall(cx).is_some() {
         cx.silences.record_own(cx.now);
     }
 }
 
-/// If this node was late by more than half an interval, credits that time to all members.
+/// If this node was late by more than half an interval, takes that time off the silence of all
+/// watched members.
 ///
 /// What did not arrive meanwhile is not their fault. What did arrive was handled before, with its
 /// true time of arrival.

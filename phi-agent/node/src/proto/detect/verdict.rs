@@ -1,4 +1,8 @@
-//! From accusations to a state.
+//! Counts the accusations of a member, and makes it suspect, down, or up again.
+//!
+//! If `web1` accuses `db1`, the fault may be in the link of `web1`. So one accusation makes `db1`
+//! only suspect. It is down when more than half of its *voters* accuse it. These are its observers
+//! that are neither accused nor away themselves.
 //!
 //! ```text
 //!            one observer accuses        more than half of the voters accuse
@@ -28,11 +32,15 @@ use crate::proto::wait::Step;
 use crate::proto::watch::Accusing;
 use crate::wire::Grounds;
 
-/// How long a process that one member reports can answer hellos. Seeds get one each 5 s.
-pub(super) const UNMET: Duration = Duration::from_secs(10);
+/// How long a process that only one member reports gets to answer this node's hellos. After that,
+/// this node agrees with an accusation of that process. It must outlast the 5 s between two hellos
+/// to a seed. An accuser also waits at least this long before it decides alone.
+pub(super) const HANDSHAKE_WAIT: Duration = Duration::from_secs(10);
 
-/// Counts again, because an accusation is old. Accusers fall silent once they have their verdict,
-/// so that must not end this node's check of the same verdict. Only a sign of life does.
+/// Counts the accusations of `id` again, because one has expired or a wait has ended.
+///
+/// Accusers fall silent once they have their verdict. So their silence must not end this node's
+/// check of the same verdict. Only a sign of life does.
 pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
     check_if_lapsed(id, members, net);
     if members.get(id).is_some_and(Member::is_said_to_be_down) {
@@ -42,8 +50,8 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
     }
 }
 
-/// Asks a suspect itself if its accusers have fallen silent without withdrawing. They may have
-/// died, or be cut off, which says nothing about the suspect.
+/// Probes a suspect if its accusers have fallen silent without withdrawing. They may have died, or
+/// be cut off, which says nothing about the suspect.
 fn check_if_lapsed(id: NodeId, members: &mut Membership, net: &mut Transport) {
     if members.is_suspected(id, net.cx.now) || first_hand::hears(id, members, &net.cx) {
         return;
@@ -75,7 +83,7 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
         cause::record(id, members, &net.cx);
     }
     if members.apply(id, State::of(Liveness::Suspect, incarnation), None, net) {
-        net.cx.timers.reset(Timer::Judge(id), net.cx.now); // doubt is justified now
+        net.cx.timers.reset(Timer::Judge(id), net.cx.now); // to probe it at once
         duties::plan_takeover(&mut net.cx);
     }
     let Some(member) = members.get(id) else { return };
@@ -101,9 +109,10 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
 /// Returns the verdict about `member`. `own` is this node's accusation.
 fn verdict(member: &Member, own: Option<Accusing>, table: &Table, cx: &Context) -> VoteResult {
     // Voters that neither accuse nor vouch are behind broken links, or do not know the process.
-    let then = cx.now - UNMET.max(timing::UNOPPOSED.of(cx.me.interval()));
-    // A member that seems deaf may be healthy, and this node mute. That doubt ends when it has been
-    // silent for as long, although the accusation keeps its reason.
+    let then = cx.now - HANDSHAKE_WAIT.max(timing::UNOPPOSED.of(cx.me.interval()));
+    // A member that seems deaf may be healthy, and this node mute. So this node decides alone about
+    // deafness only if the member has also been silent for the whole wait, or if its address rests
+    // on only one report.
     let is_silent = member.active_watch().is_some_and(|watch| watch.signs.last() <= then);
     let is_unopposed = own.is_some_and(|own| {
         own.since() <= then
@@ -121,8 +130,8 @@ fn verdict(member: &Member, own: Option<Accusing>, table: &Table, cx: &Context) 
     member.claims.votes.verdict(member.state.incarnation, &voters, procedure, cx.now)
 }
 
-/// Returns how long silence must be accused if only one member decides. It was silent for the
-/// patience before.
+/// Returns how long a sole voter must accuse `member` of silence before that decides. The silence
+/// timeout has passed before the accusation, and counts towards the total.
 fn sole_voter_wait(member: &Member, cx: &Context) -> Duration {
     if !cx.has(Safeguard::SoleElectorWaits) {
         return Duration::ZERO;
