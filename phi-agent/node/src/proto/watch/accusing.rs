@@ -1,10 +1,16 @@
-//! This node's own accusation of one member: when it is repeated, and when all neighbours hear it.
+//! Times this node's own accusation of one member.
+//!
+//! `web1` accuses `db1`. Datagrams get lost and accusations expire, so `web1` repeats the
+//! accusation to `db1` and its observers for as long as it stands. It *floods* the accusation,
+//! which means telling all its neighbours, only after a short wait or when a second observer
+//! agrees. A vouch can end a false accusation before then.
 
 use phi_core::Timestamp;
 
 use crate::wire::Grounds;
 
-/// How often one accusation is told to all neighbours, at most.
+/// How often one accusation is told to all neighbours. The repetitions to the subject and its
+/// observers go on without a limit, and flooding each of them would only add traffic.
 const FLOODS_MAX: u8 = 2;
 
 /// An accusation that stands.
@@ -36,7 +42,8 @@ impl Accusing {
         self.since
     }
 
-    /// Returns whether it is due to be sent, and sets the next time to `again_at` if so.
+    /// Returns whether the accusation must be sent now. If so, the next repetition is at
+    /// `again_at`.
     pub(crate) fn take_due_send(&mut self, again_at: Timestamp, now: Timestamp) -> bool {
         let is_due = now >= self.again_at;
         if is_due {
@@ -45,8 +52,8 @@ impl Accusing {
         is_due
     }
 
-    /// Returns whether it is due to be told to all neighbours, and counts that: it has stood until
-    /// `flood_at`, or another observer agrees.
+    /// Returns whether the accusation must be flooded now, and counts that flood. It must if it has
+    /// stood until `flood_at`, or if another observer agrees.
     pub(crate) fn take_due_flood(
         &mut self,
         flood_at: Timestamp,
@@ -62,7 +69,7 @@ impl Accusing {
         self.floods > 0
     }
 
-    /// Returns when it must be looked at again. `flood_at` is when it will have stood for a while.
+    /// Returns when the next repetition or the first flood is due.
     pub(crate) fn next(&self, flood_at: Timestamp, now: Timestamp) -> Timestamp {
         if self.was_flooded() || flood_at <= now {
             return self.again_at;

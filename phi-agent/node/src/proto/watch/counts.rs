@@ -1,8 +1,13 @@
-//! How well the heartbeats of a member arrive.
+//! Counts the heartbeats of one member that arrive in order, late, twice or never.
+//!
+//! An operator wants to see how good the link from `db1` to `web1` is. Heartbeats are numbered, so
+//! `web1` sees each gap. If a missing heartbeat arrives after all, it counts as late, and no longer
+//! as lost.
 
 use phi_core::Heartbeat as Arrival;
 
-/// If more heartbeats in a row are missing, that was an outage, and they do not count as lost.
+/// The longest gap that counts as packet loss. A longer one is an outage, which would make a good
+/// link look lossy.
 const LOST_IN_A_ROW_MAX: u64 = 3;
 
 /// Numbers of heartbeats. They grow for as long as this node knows the member.

@@ -1,4 +1,8 @@
-//! Why this node watches a member, for how long, and when it sends heartbeats to it.
+//! Records why this node watches a member, for how long, and when it sends heartbeats to it.
+//!
+//! `web1` watches its neighbour `db1` for as long as the two are neighbours. It may also *take
+//! over* `db7`, because the observers of `db7` seem to be lost. That watch must end by itself, but
+//! not while `web1` is accusing `db7`.
 
 use std::time::Duration;
 
@@ -28,7 +32,7 @@ impl Duty {
         self.is_active = false;
     }
 
-    /// Makes this node an observer for good, not only in place of others.
+    /// Makes this node an observer permanently, and not only in place of others.
     pub(crate) const fn keep(&mut self) {
         self.takeover_until = Timestamp::ORIGIN;
     }

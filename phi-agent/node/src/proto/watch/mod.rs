@@ -1,6 +1,21 @@
-//! The watch over one member: its detector, its signs of life, and this node's probes to it.
+//! Holds all that this node knows as the observer of one member.
 //!
-//! A watch sees no other member. What it must know about others comes in as a [`Case`].
+//! `web1` observes `db1`, and must tell a dead `db1` from a lost heartbeat, a slow link or an
+//! overloaded host. A [`Watch`] collects the evidence for that: when `db1` last gave a sign of
+//! life, when it last answered, and which probes it has ignored.
+//!
+//! A watch sends nothing, and sees no other member. What it must know about others comes in as a
+//! [`Case`]. The layer `detect` acts on it.
+//!
+//! | module | what it holds or decides |
+//! |---|---|
+//! | [`duty`], [`turns`] | why this node watches the member, and when it sends heartbeats to it |
+//! | [`signs`] | the last signs of life, in each direction |
+//! | [`probing`] | the probes since a heartbeat or an echo was late |
+//! | [`schedule`] | when to probe, and when to accuse |
+//! | [`accusing`] | this node's accusation, while it stands |
+//! | [`lapses`], [`silences`] | whether the member often falls silent, and so gets more time |
+//! | [`counts`], [`gauge`] | how many heartbeats the link loses, and whether that is normal |
 
 mod accusing;
 mod counts;
@@ -34,11 +49,14 @@ pub(crate) use signs::Signs;
 pub(crate) use silences::Silences;
 pub(crate) use turns::free_turn;
 
-/// How long a member can answer that is asked now, if its round trip is not known.
-const ANSWER_WAIT: Duration = Duration::from_millis(50);
+/// The shortest wait for the answer to a probe, and the whole wait if the round trip is unknown. A
+/// live member needs this time to contradict a forged "port unreachable". A longer wait would delay
+/// the verdict about each killed agent.
+const ANSWER_WAIT_MIN: Duration = Duration::from_millis(50);
 
-/// A heartbeat whose number is this much below the highest one is a copy of an old one.
-const OLD_COPY: u64 = 32;
+/// A heartbeat whose number is this far below the highest one counts as a duplicate. The detector
+/// could otherwise take a few such old copies for a restart of the member.
+const HEARTBEATS_BEHIND_FOR_DUPLICATE: u64 = 32;
 
 /// The watch over one member.
 #[derive(Clone, Debug)]
@@ -66,7 +84,7 @@ pub(crate) struct Watch {
     pub(crate) duty: Duty,
     /// A fault of the link that may be over soon, and when it was found.
     new_fault: Option<(Fault, Timestamp)>,
-    /// The probes since doubt arose.
+    /// The probes since a heartbeat or an echo was late. `None` while all is well.
     probing: Option<Probing>,
     /// Whether the next heartbeat to the member is the first one.
     is_hello_due: bool,
@@ -151,7 +169,9 @@ impl Watch {
     /// Returns whether this number is far below the highest one. A detector could take such
     /// heartbeats for a restart, but a member that restarts has a new incarnation.
     fn is_old_copy(&self, number: u64) -> bool {
-        self.newest.is_some_and(|newest| newest.number.saturating_sub(number) >= OLD_COPY)
+        self.newest.is_some_and(|newest| {
+            newest.number.saturating_sub(number) >= HEARTBEATS_BEHIND_FOR_DUPLICATE
+        })
     }
 
     /// Records a heartbeat. Without `sequence`, the detector does not see its number. If the member
@@ -196,14 +216,14 @@ impl Watch {
             self.answer_age = self.answer_age.max(heartbeat.stall.get());
         }
         self.stall = heartbeat.stall.get();
-        // It goes back with the next heartbeat to the member.
+        // The time of this heartbeat is echoed in the next heartbeat to the member.
         let Heartbeat { sent, number, .. } = *heartbeat;
         self.newest = Some(Newest { sent, number, arrived });
         Ok(())
     }
 
-    /// Records that a datagram of the member itself arrived. Returns whether it was away for long,
-    /// so that its view of others is old.
+    /// Records that a datagram of the member itself arrived. Returns whether the member was silent
+    /// for long, so that its view of others is old.
     pub(crate) fn record_life(&mut self, arrived: Timestamp) -> bool {
         let (silent_from, away) = match self.signs.life() {
             Some(life) => (life, timing::AWAY),
@@ -265,9 +285,9 @@ impl Watch {
         (self.rtt, self.stall, self.answer_age) = (Some(round_trip), round_trip, round_trip);
     }
 
-    /// Returns how long the member can answer that is asked now.
+    /// Returns how long the member may take to answer a probe that is sent now.
     pub(crate) fn answer_wait(&self) -> Duration {
-        ANSWER_WAIT.max(self.rtt.unwrap_or_default().saturating_mul(2))
+        ANSWER_WAIT_MIN.max(self.rtt.unwrap_or_default().saturating_mul(2))
     }
 
     /// Returns when the newest heartbeat arrived since this node has been watching the member.
@@ -358,17 +378,17 @@ impl Watch {
         self.probing.is_some_and(|probing| probing.since_sign() >= least)
     }
 
-    /// Returns the probes, if there is any doubt.
+    /// Returns the state of the probes, if this node is probing the member.
     pub(crate) const fn probing(&self) -> Option<&Probing> {
         self.probing.as_ref()
     }
 
-    /// Returns the probes, and starts to count them if there was no doubt.
+    /// Returns the state of the probes, and begins probing if this node was not doing so.
     pub(crate) fn doubt(&mut self, now: Timestamp) -> &mut Probing {
         self.probing.get_or_insert_with(|| Probing::new(now))
     }
 
-    /// Ends all doubt.
+    /// Stops probing the member.
     pub(crate) const fn trust(&mut self) {
         self.probing = None;
     }

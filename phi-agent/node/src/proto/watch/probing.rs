@@ -1,4 +1,8 @@
-//! The probes to one member since doubt arose, and which of them were answered.
+//! Counts the probes to one member, from when its heartbeat or its echo is late.
+//!
+//! `web1` must not accuse `db1` before `db1` has had several chances to answer. So it counts the
+//! probes since the last sign of life, which show silence, and those since the last answer, which
+//! show deafness. It also counts refusals, and knows when the next probe is due.
 
 use std::time::Duration;
 
@@ -6,11 +10,13 @@ use phi_core::Timestamp;
 
 use crate::proto::timing::{self, Permille};
 
-/// Unanswered probes after which they become rare.
-const QUICK_MAX: u32 = 15;
+/// Unanswered probes after which this node sends only one in each interval. The member is most
+/// likely dead by then, and quick probes would only add traffic.
+const QUICK_PROBES_MAX: u32 = 15;
 
-/// So many probes after a sign of life keep their times.
-const TIMED: usize = 8;
+/// How many of the first probes after a sign of life keep their time of sending. Warnings need
+/// those times, up to that of the eighth probe.
+const PROBE_TIMES_KEPT: usize = 8;
 
 /// Probes to one member.
 #[derive(Clone, Copy, Debug)]
@@ -25,7 +31,7 @@ pub(crate) struct Probing {
     next_at: Timestamp,
     wait: ProbeWait,
     /// When the first probes since the last sign of life were sent.
-    sent_at: [Timestamp; TIMED],
+    sent_at: [Timestamp; PROBE_TIMES_KEPT],
     last_sent_at: Timestamp,
     /// Whether the driver was asked if the host answers, and whether it does.
     is_host_checked: bool,
@@ -50,7 +56,7 @@ impl Probing {
             refused_at: now,
             next_at: now,
             wait: ProbeWait::Fixed,
-            sent_at: [now; TIMED],
+            sent_at: [now; PROBE_TIMES_KEPT],
             last_sent_at: now,
             is_host_checked: false,
             host_answers: false,
@@ -86,20 +92,20 @@ impl Probing {
     pub(crate) fn count_probe(&mut self) -> Permille {
         self.since_sign = self.since_sign.saturating_add(1);
         self.since_answer = self.since_answer.saturating_add(1);
-        if self.since_sign.min(self.since_answer) > QUICK_MAX {
+        if self.since_sign.min(self.since_answer) > QUICK_PROBES_MAX {
             timing::PROBE_SPACING_SLOW
         } else {
             timing::PROBE_SPACING
         }
     }
 
-    /// Returns whether others must ask, too: each second time, because this node's own link may be
-    /// the one that is broken.
+    /// Returns whether helpers must probe the member too. They do so with every second probe,
+    /// because this node's own link may be the one that is broken.
     pub(crate) const fn needs_help(&self) -> bool {
         self.since_answer.is_multiple_of(2)
     }
 
-    /// Returns whether others have already been asked in vain, before the probe that was counted
+    /// Returns whether helpers have already been asked in vain, before the probe that was counted
     /// last.
     pub(crate) const fn has_asked_helpers(&self) -> bool {
         self.since_sign > 2
@@ -111,8 +117,8 @@ impl Probing {
         self.next_at = now + length;
         self.wait = kind;
         self.last_sent_at = now;
-        let place = (self.since_sign as usize).checked_sub(1);
-        if let Some(sent_at) = place.and_then(|place| self.sent_at.get_mut(place)) {
+        let index = (self.since_sign as usize).checked_sub(1);
+        if let Some(sent_at) = index.and_then(|index| self.sent_at.get_mut(index)) {
             *sent_at = now;
         }
     }
@@ -120,9 +126,9 @@ impl Probing {
     /// Returns when the probe with this number was sent, if it was. The first one after a sign of
     /// life has the number 1.
     pub(crate) fn sent_at(&self, number: u32) -> Option<Timestamp> {
-        debug_assert!((1..=TIMED).contains(&(number as usize)));
-        let place = (number as usize).checked_sub(1)?;
-        self.sent_at.get(place).copied().filter(|_| number <= self.since_sign)
+        debug_assert!((1..=PROBE_TIMES_KEPT).contains(&(number as usize)));
+        let index = (number as usize).checked_sub(1)?;
+        self.sent_at.get(index).copied().filter(|_| number <= self.since_sign)
     }
 
     pub(crate) const fn last_sent_at(&self) -> Timestamp {
@@ -140,7 +146,7 @@ impl Probing {
         is_first
     }
 
-    /// Returns whether the host must be checked. Each doubt needs only one check.
+    /// Returns whether the host must be checked. Each silence needs only one check.
     pub(crate) const fn take_host_check(&mut self) -> bool {
         !std::mem::replace(&mut self.is_host_checked, true)
     }

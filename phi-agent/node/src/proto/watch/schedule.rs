@@ -1,6 +1,14 @@
 //! Decides when to probe a member, and when it may be accused.
 //!
-//! P is the patience, and η the interval of the member.
+//! If `web1` accuses `db1` too early, a short pause takes a healthy host down. If it waits too
+//! long, requests go to a dead one. So `web1` probes as soon as a heartbeat is late, and accuses
+//! for one of three reasons, each with its own wait:
+//!
+//! - *refused*: the host of `db1` answers "port unreachable".
+//! - *silent*: nothing arrives from `db1`.
+//! - *deaf*: heartbeats of `db1` arrive, but it answers nothing.
+//!
+//! In the diagram, P is the silence timeout (`patience`), and η is the member's heartbeat interval.
 //!
 //! ```text
 //!  last sign        doubt: φ ≥ 1              P, and φ ≥ threshold
@@ -17,18 +25,21 @@ use crate::proto::timing::{self, Permille};
 use crate::proto::wait::{Wait, WaitReason};
 use crate::wire::Grounds;
 
-/// Probes before an accusation, and questions before an old verdict is believed.
+/// Unanswered probes before an accusation, and before an old verdict is believed. With fewer,
+/// ordinary packet loss would look like a failure.
 pub(crate) const PROBES_MIN: u32 = 4;
 
-/// Messages "port unreachable" before an accusation. One is enough if another observer accuses
-/// the member for the same reason.
+/// Messages "port unreachable" before an accusation. They can be forged, so the first one only
+/// causes another probe. One is enough if another observer accuses the member for the same reason.
 const REFUSALS_MIN: u32 = 2;
 
-/// How many times its backlog a member gets before it counts as deaf. Each probe waits that long
-/// in its socket, and a full socket drops many.
-const BACKLOGS: u32 = 3;
+/// How many times its backlog an overloaded member gets, on top of the usual wait, before it counts
+/// as deaf. The backlog is how long a probe waits in its socket, and a full socket drops many
+/// probes.
+const BACKLOGS_UNTIL_DEAF: u32 = 3;
 
-/// What a watch cannot know by itself.
+/// The facts about a member that its watch cannot know, because they depend on other members or on
+/// this node.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Case {
     /// The shortest silence that counts.
@@ -41,7 +52,8 @@ pub(crate) struct Case {
     pub(crate) is_suspected: bool,
     /// Whether another observer accuses it because its host answered "port unreachable".
     pub(crate) is_refused_to_others: bool,
-    /// No sign can be expected before this time, because the two had not met.
+    /// No sign can be expected before this time, because the member and this node could not
+    /// complete a handshake sooner.
     pub(crate) reachable: Wait,
     /// Until then, the member gets no probes without a cause, because it may be a busy seed.
     pub(crate) storm_ends: Timestamp,
@@ -66,7 +78,7 @@ impl Schedule {
     pub(crate) fn of(watch: &Watch, case: &Case, now: Timestamp) -> Self {
         let refused_at = watch.probing.and_then(|probing| probing.refused_at());
         let is_doubted = case.is_suspected || refused_at.is_some() || watch.accusing.is_some();
-        // Everybody can forge a refusal, so a member that is there can contradict it.
+        // Anyone can forge a refusal, so a live member gets time to contradict it with an answer.
         let answer = watch.answer_wait();
         Self {
             doubt_at: if is_doubted {
@@ -145,7 +157,7 @@ fn silent(watch: &Watch, case: &Case, now: Timestamp) -> Wait {
 fn deaf(watch: &Watch, case: &Case, now: Timestamp) -> Wait {
     let backlog = watch.backlog();
     let usual = case.patience.saturating_add(timing::DEAF_EXTRA.of(watch.interval.get()));
-    let length = usual.saturating_add(backlog * BACKLOGS);
+    let length = usual.saturating_add(backlog * BACKLOGS_UNTIL_DEAF);
     let reason = if backlog.is_zero() {
         case.extension.unwrap_or(WaitReason::Deafness)
     } else {
@@ -155,7 +167,7 @@ fn deaf(watch: &Watch, case: &Case, now: Timestamp) -> Wait {
     wait.or_later(case.once_reachable(length, now))
 }
 
-/// Returns when doubt arises about a member that no observer accuses, if nothing more arrives.
+/// Returns when to begin probing a member that no observer accuses, if nothing more arrives.
 fn doubt_at(watch: &Watch, slack: Duration) -> Timestamp {
     let interval = watch.interval.get();
     let after = |mark: Timestamp, part: Permille| mark + part.of(interval);

@@ -1,4 +1,15 @@
-//! The time of the last sign of life of each kind.
+//! Remembers when one member last gave each kind of sign of life.
+//!
+//! The link between `web1` and `db1` can fail in one direction, or in both while `web2` still
+//! reaches `db1`. To tell these faults from a dead `db1`, `web1` keeps four times:
+//!
+//! | | seen by `web1` itself | vouched for by another member |
+//! |---|---|---|
+//! | `db1` has sent something | `life` | `vouch` |
+//! | `db1` has received something | `heard` | `heard_by_vouch` |
+//!
+//! When `web1` stalls, it moves its own two times forward by the length of the stall. That *credit*
+//! keeps the stall from counting as silence of `db1`.
 
 use std::time::Duration;
 
@@ -56,8 +67,8 @@ impl Signs {
 
     /// Returns when the member was heard and when it heard this node, as others are told.
     ///
-    /// Others had no stall, so they are told the true times. Otherwise a dead member would seem to
-    /// live each time that an observer wakes up.
+    /// The other members have not stalled, so they get the times without credit. With credit, a
+    /// dead member would seem to be alive each time that an observer wakes up.
     pub(crate) const fn to_tell(self) -> (Option<Timestamp>, Option<Timestamp>) {
         (self.true_life, self.true_heard)
     }
@@ -126,7 +137,7 @@ impl Signs {
             // The watch is too young, or the member may be gone: that does not prove a broken link.
             _ if !is_missing(Some(self.since)) || is_missing(self.vouch) => before,
             (true, _) if is_younger(self.vouch, self.life) => Some(Fault::NotHeard),
-            // It may hear no member at all. That is no fault of this link.
+            // The member may hear no other member at all. That is no fault of this link.
             (false, true) if is_missing(self.heard_by_vouch) => before,
             (false, true) if is_younger(self.heard_by_vouch, self.heard) => Some(Fault::NotHearing),
             _ => before,

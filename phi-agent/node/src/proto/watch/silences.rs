@@ -1,13 +1,17 @@
 //! Tells a few bad links from a partition, by the number of members that are silent together.
 //!
+//! If only `db3` falls silent for five seconds, `web1` should learn that the link of `db3` is
+//! unreliable. If half of the cluster does so at once, `web1` is in a partition, which says nothing
+//! about `db3`.
+//!
 //! In a partition, a node must learn no [lapse](super::lapses), and must not use what it has
 //! learnt. Otherwise a minority would keep its majority for longer, and take the healthy hosts on
 //! the other side for unreliable. So the silent members must be *few*, which sets two limits:
 //!
 //! - No more than the majority can spare. A minority misses more than that, by definition. The
 //!   limit follows the table, because half of the cluster may be dead already.
-//! - At most [`FEW`]. A small minority of a large cluster sees only its own neighbours fall silent
-//!   at first, so this limit must not grow with the cluster.
+//! - At most [`FEW_MEMBERS_MAX`]. A small minority of a large cluster sees only its own neighbours
+//!   fall silent at first, so this limit must not grow with the cluster.
 //!
 //! A single member is always few. No promise about the majority rests on these limits, because its
 //! lease reads no lapses. They keep a minority from using that lease up.
@@ -16,13 +20,15 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 
-/// The most silent members that are few, however large the cluster is.
-const FEW: usize = 4;
+/// The most silent members that count as few. It does not grow with the cluster, because a small
+/// minority at first sees only its own neighbours fall silent.
+const FEW_MEMBERS_MAX: usize = 4;
 
 /// When members were last silent, deaf, under a warning, suspect or declared down.
 #[derive(Debug, Default)]
 pub(crate) struct Silences {
-    /// The latest members, in that order. One more than [`FEW`] is enough to answer for any member.
+    /// The members that were silent last, the newest first. One more than [`FEW_MEMBERS_MAX`] is
+    /// enough to answer for any member.
     latest: Vec<Silent>,
     /// When this node last stalled or heard no member. It cannot tell who was silent then.
     own_at: Option<Timestamp>,
@@ -40,7 +46,7 @@ impl Silences {
     pub(crate) fn record(&mut self, id: NodeId, now: Timestamp) {
         debug_assert!(self.latest.iter().all(|silent| silent.at <= now));
         self.latest.retain(|silent| silent.id != id);
-        self.latest.truncate(FEW);
+        self.latest.truncate(FEW_MEMBERS_MAX);
         self.latest.insert(0, Silent { id, at: now });
     }
 
@@ -55,7 +61,7 @@ impl Silences {
 
     /// Returns whether `id` and the others that have been silent `since` then are few.
     pub(crate) fn is_one_of_few(&self, id: NodeId, since: Timestamp) -> bool {
-        self.is_one_of(self.spare.clamp(1, FEW), id, since)
+        self.is_one_of(self.spare.clamp(1, FEW_MEMBERS_MAX), id, since)
     }
 
     /// Returns whether no member other than `id` has been silent `since` then.

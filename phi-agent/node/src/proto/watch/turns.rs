@@ -1,7 +1,9 @@
-//! When each neighbour gets its heartbeat within a beat.
+//! Spreads the heartbeats to the neighbours evenly over the interval.
 //!
-//! If all neighbours got it at once, one stall would delay the heartbeats to all of them. With
-//! turns, one of K neighbours heard this node only 1/K of an interval ago, and can vouch for it.
+//! If `db1` sent all its heartbeats at once, one stall would delay all of them, and all its
+//! observers would miss it together. So each neighbour has its own time in the interval, its
+//! *turn*. One of K neighbours has then heard `db1` at most about 1/K of an interval ago, and can
+//! vouch for it.
 
 use std::time::Duration;
 
