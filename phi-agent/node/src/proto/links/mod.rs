@@ -1,7 +1,13 @@
-//! Link probes: what this node measures about its links, and writes into its record.
+//! Finds links that are cut, lossy or slow, and reports them in this node's record.
 //!
-//! Heartbeats show the links to the neighbours. Probes of random other members show the rest. The
-//! module `findings` reads the link reports of all members, and names their cause.
+//! Suppose that the link from `db1` to `web1` loses a fifth of its packets. No member goes down,
+//! but an operator should hear of it. `web1` alone cannot tell whose fault it is. So each member
+//! publishes *link reports* about what it sees, and the module `findings` reads those of all
+//! members, and names the cause.
+//!
+//! Heartbeats test the links to the neighbours, and [`probes`] of random other members test the
+//! rest. [`link_reports`] collects the results. The work runs in *rounds*: one per heartbeat
+//! interval, and at most about one a second.
 
 mod link_reports;
 mod probes;
@@ -30,8 +36,8 @@ pub(crate) struct LinkProbes {
 }
 
 impl LinkProbes {
-    /// Looks at the links in a beat that was due at `due`. Returns whether the own record must be
-    /// written again.
+    /// Does a round, if it is time for one in the beat that was due at `due`. Returns whether the
+    /// own record must be written again.
     pub(crate) fn on_beat(
         &mut self,
         due: Timestamp,
@@ -43,16 +49,16 @@ impl LinkProbes {
             return false;
         }
         if net.cx.health.standing().0 != Standing::Connected {
-            self.probes.abstain(); // all links would look bad, and the fault is here
+            self.probes.cancel_all(); // all links would look bad, and the fault is here
             return false;
         }
         if net.cx.me.config().detection.has_roving_probes() {
-            self.probes.look(self.link_reports.has_lost_neighbours, records, table, net);
+            self.probes.run_round(self.link_reports.has_lost_neighbours, records, table, net);
         }
-        self.link_reports.look(&self.probes, records, table, &net.cx);
+        self.link_reports.collect_faults(&self.probes, records, table, &net.cx);
         let (now, own) = (net.cx.now, net.cx.me.id());
         let others = || records.store().reporters(now).filter(|id| *id != own).count();
-        self.link_reports.take_turn(others, table, &net.cx)
+        self.link_reports.take_due_write(others, table, &net.cx)
     }
 
     /// Returns the link reports for a record that is written now. Their ages count from then.
@@ -60,7 +66,7 @@ impl LinkProbes {
         self.link_reports.for_record(&self.probes, cx)
     }
 
-    /// Returns the members that are no neighbours, and have ignored several probes in a row.
+    /// Returns the members that are not neighbours, and have ignored several probes in a row.
     pub(crate) fn unanswered(&self) -> impl Iterator<Item = NodeId> {
         self.probes.unanswered()
     }
@@ -72,9 +78,11 @@ impl LinkProbes {
 
     /// Returns the round trips of the node `own`, and those that others have reported.
     pub(crate) fn round_trips(&self, own: NodeId, table: &Table) -> Vec<(NodeId, RoundTrip)> {
-        let own = round_trips(table).into_iter().map(|it| (own, it));
-        let reported =
-            self.probes.answers().flat_map(|it| it.round_trips.iter().map(|to| (it.peer, *to)));
+        let own = round_trips(table).into_iter().map(|round_trip| (own, round_trip));
+        let reported = self
+            .probes
+            .answers()
+            .flat_map(|answer| answer.round_trips.iter().map(|to| (answer.peer, *to)));
         own.chain(reported).collect()
     }
 
@@ -92,7 +100,8 @@ impl LinkProbes {
         }
         let Some(round_trips) = packet.round_trips.clone() else { return };
         let is_awaited = self.probes.on_answer(Answer { peer, at: net.cx.now, round_trips });
-        // Neighbours behind cut links bring no records. This member takes their place.
+        // Neighbours behind cut links bring no records, so this node exchanges them with the member
+        // that has answered.
         let differs = packet.digest != records.store().digest();
         if is_awaited && self.link_reports.has_lost_neighbours && differs {
             records.exchange_with(peer, table, net);
