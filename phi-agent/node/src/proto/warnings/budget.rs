@@ -1,5 +1,10 @@
-//! Limits the traffic of warnings. A large cluster with heavy loss would otherwise flood all the
-//! time. A warning that is dropped only means that the verdict is the first news.
+//! Limits the bytes that this node spends on warnings.
+//!
+//! Each warning and each all-clear is flooded to all members. Among 1,000 members with heavy loss,
+//! some member always seems silent, so the floods would never end. If `web1` has no budget left for
+//! a warning about `db7`, it drops the warning. That only means that the verdict is the first news.
+//!
+//! The *debt* is the time that the budget needs to fill up again.
 
 use std::time::Duration;
 
@@ -7,14 +12,19 @@ use phi_core::Timestamp;
 
 use crate::bucket::{Bucket, Rate};
 
-const BYTES: Rate = Rate::per_second(2_000, 64_000);
-/// About what a datagram and a note take on the wire (bytes).
+/// Bytes per second, and in one burst. The rate allows about two warnings a second in the whole
+/// cluster, and the burst covers many members that fall silent together.
+const BYTES_RATE: Rate = Rate::per_second(2_000, 64_000);
+/// About what a datagram costs on the wire without its notes.
 const DATAGRAM_BYTES: usize = 100;
+/// About what each note adds to that.
 const NOTE_BYTES: usize = 25;
-/// The time between two batches without any debt.
-const SPACING_MIN: Duration = Duration::from_millis(20);
-/// This part of the debt is added to that time, so that batches get fuller as the budget runs out.
-const SPACING_PART: u32 = 128;
+/// The time between two batches while there is no debt. Notes that arrive within it share a
+/// datagram, and each hop of a flood can take that much longer.
+const BATCH_SPACING_MIN: Duration = Duration::from_millis(20);
+/// The debt divided by this is added to the time between two batches, so that batches get fuller as
+/// the budget runs out.
+const DEBT_DIVISOR: u32 = 128;
 
 #[derive(Debug, Default)]
 pub(super) struct Budget {
@@ -25,17 +35,17 @@ impl Budget {
     /// Pays for a datagram with so many `notes`, if there is any budget left.
     pub(super) fn take(&mut self, notes: usize, now: Timestamp) -> bool {
         let bytes = u32::try_from(DATAGRAM_BYTES + NOTE_BYTES * notes).unwrap_or(u32::MAX);
-        self.bytes.take(bytes, BYTES, now)
+        self.bytes.take(bytes, BYTES_RATE, now)
     }
 
-    /// Returns whether only the half is left that is kept for all-clears.
+    /// Returns whether half of the budget is used up. The other half is kept for all-clears.
     pub(super) fn is_low(&self, now: Timestamp) -> bool {
-        self.debt(now) > BYTES.refill * BYTES.burst / 2
+        self.debt(now) > BYTES_RATE.refill * BYTES_RATE.burst / 2
     }
 
     /// Returns how long the next batch must wait.
     pub(super) fn spacing(&self, now: Timestamp) -> Duration {
-        SPACING_MIN + self.debt(now) / SPACING_PART
+        BATCH_SPACING_MIN + self.debt(now) / DEBT_DIVISOR
     }
 
     fn debt(&self, now: Timestamp) -> Duration {

@@ -1,4 +1,9 @@
-//! When an observer has enough unanswered probes to say so.
+//! Decides when an observer has enough unanswered probes to speak up about a member.
+//!
+//! `web1` probes the silent `web3`. If it spoke up after one lost probe, proxies would keep
+//! dropping healthy servers. So after a few probes it sends a *doubt* to the other observers, and
+//! one that misses `web3` too issues the warning. Without such a second observer, `web1` needs more
+//! probes. A recent stall of either host delays both steps.
 
 use std::time::Duration;
 
@@ -10,35 +15,40 @@ use crate::proto::table::Table;
 use crate::proto::timing;
 use crate::proto::watch::Watch;
 
-/// The unanswered probes before a doubt. The second one also goes through helpers.
-const PROBES: u32 = 3;
-/// The unanswered probes before a warning that no other observer confirms.
-const PROBES_ALONE: u32 = 8;
+/// Unanswered probes before a doubt. The second one also goes through helpers, so one broken link
+/// does not cause a doubt.
+const PROBES_BEFORE_DOUBT: u32 = 3;
+/// Unanswered probes before a warning that no other observer confirms. The others may have died
+/// with the member, but loss on one link must not be enough.
+const PROBES_BEFORE_WARNING_ALONE: u32 = 8;
 /// The most intervals of silence that a stall of the member excuses. Sick hosts often stall before
 /// they die, and a warning about a host that pauses again is true.
-const EXCUSED_MAX: u32 = 3;
-/// The least time that the last of these probes gets for its answer.
+const EXCUSED_INTERVALS_MAX: u32 = 3;
+/// The least time that the last of these probes gets for its answer, however short the round trip
+/// is. A probe that has only just been sent is not unanswered.
 const ANSWER_WAIT_MIN: Duration = Duration::from_millis(50);
 
 /// Returns when this node doubts the member, unless a sign of life comes first.
 pub(super) fn due_at(watch: &Watch, net: &Transport) -> Option<Timestamp> {
-    unanswered_at(PROBES, watch, net)
+    unanswered_at(PROBES_BEFORE_DOUBT, watch, net)
 }
 
 /// Returns whether this node may warn without a second observer. The others may be dead too.
 pub(super) fn is_enough_alone(watch: &Watch, table: &Table, net: &Transport) -> bool {
-    let is_unanswered = unanswered_at(PROBES_ALONE, watch, net).is_some_and(|at| at <= net.cx.now);
-    // A node that hears nobody would warn of all. But one of a pair has nobody else to hear.
+    let is_unanswered =
+        unanswered_at(PROBES_BEFORE_WARNING_ALONE, watch, net).is_some_and(|at| at <= net.cx.now);
+    // A node that hears no member would warn about all its neighbours. But in a cluster of two, it
+    // has no other member to hear.
     let lately = net.cx.now - watch.interval.get();
     let hears = net.cx.health.has_heard_since(lately) || table.present_count() < 2;
     is_unanswered && hears
 }
 
 /// Returns whether a warning that came after this `silence` was held back for a recent stall. That
-/// is how a member that is no observer knows of the stall.
+/// is how a member that is not an observer knows of the stall.
 pub(super) fn has_excused_stall(silence: Duration, interval: Duration) -> bool {
     // The length of the silence is rounded on its way. Other warnings come much sooner.
-    silence + interval / 10 >= interval * EXCUSED_MAX
+    silence + interval / 10 >= interval * EXCUSED_INTERVALS_MAX
 }
 
 /// Returns when so many `probes` count as unanswered.
@@ -63,7 +73,7 @@ fn unanswered_at(probes: u32, watch: &Watch, net: &Transport) -> Option<Timestam
 /// Returns the longest silence that is no news. A deaf member answers no probe, but is not silent.
 fn normal_silence(watch: &Watch, net: &Transport) -> Duration {
     let interval = watch.interval.get();
-    let of_member = silence_after(watch.stall, interval).min(interval * EXCUSED_MAX);
+    let of_member = silence_after(watch.stall, interval).min(interval * EXCUSED_INTERVALS_MAX);
     let own = silence_after(net.cx.longest_stall(), interval);
     of_member.max(own).min(net.cx.patience(watch).length)
 }

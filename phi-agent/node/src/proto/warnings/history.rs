@@ -1,4 +1,8 @@
-//! When each member was under a warning. It is only for explanations: no decision reads it.
+//! Remembers when each member was under a warning.
+//!
+//! A proxy has dropped `web3` for two seconds last night, and an operator asks why. `web3` never
+//! went down, so no event shows it. This history does. It serves only explanations, metrics and
+//! findings: no verdict and no list reads it.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -14,11 +18,12 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 use crate::proto::watch::Silence;
 
-/// How long a warning is recent: long enough to ask about last night.
-const RECENT: Duration = Duration::from_hours(24);
+/// How long a warning is remembered: long enough to ask about last night.
+const KEPT_FOR: Duration = Duration::from_hours(24);
 /// Warnings within this time share one counter, which bounds the memory for each member.
-const BUCKET: Duration = Duration::from_hours(1);
-/// The time between two looks for what has expired.
+const BUCKET_LENGTH: Duration = Duration::from_hours(1);
+/// The time between two sweeps for expired buckets. A sweep walks all members with a warning, so it
+/// does not run in each beat.
 const PRUNE_SPACING: Duration = Duration::from_mins(1);
 
 /// The warnings about one member in about the last 24 hours, as this node has held them.
@@ -78,7 +83,7 @@ impl History {
         warned.silent_from = silent_from;
         warned.heard_again = None;
         match warned.buckets.back_mut() {
-            Some((began, count)) if now < *began + BUCKET => *count += 1,
+            Some((began, count)) if now < *began + BUCKET_LENGTH => *count += 1,
             Some(_) | None => warned.buckets.push_back((now, 1)),
         }
         log!(debug, name = %member.name, own = is_own, "Warning: a member is silent");
@@ -129,7 +134,7 @@ impl History {
             return;
         }
         self.recent.retain(|id, warned| {
-            warned.buckets.retain(|(began, _)| now < *began + RECENT);
+            warned.buckets.retain(|(began, _)| now < *began + KEPT_FOR);
             !warned.buckets.is_empty() && table.get(*id).is_some()
         });
     }

@@ -1,4 +1,9 @@
-//! Warnings: tell all members that one has gone silent, long before the verdict.
+//! Tells all members that one has gone silent, long before the verdict.
+//!
+//! A proxy on `lb1` should not send requests to a dead `web3` for the seconds that a verdict takes.
+//! But only the observers of `web3` can know sooner, and each of them may just have a bad link. So
+//! two observers must normally agree before one of them floods a *warning*, which raises the
+//! [`Suspicion`] of `web3` on all members. There are three kinds of note:
 //!
 //! ```text
 //! doubt      observer ──▶ other observers   three of its probes are unanswered
@@ -47,9 +52,10 @@ pub(crate) struct Warnings {
     generation: u64,
     queue: Queue,
     budget: Budget,
-    /// Doubts have their own, so that they cannot use up that of the warnings.
+    /// Doubts have their own budget, so that they cannot use up the one for warnings.
     doubt_budget: Budget,
-    /// For each neighbour in doubt, the probe after which this node last told the other observers.
+    /// For each neighbour that does not answer, the probe after which this node last told the other
+    /// observers.
     doubts_sent: BTreeMap<NodeId, Timestamp>,
     history: History,
 }
@@ -104,7 +110,7 @@ impl Warnings {
         let round_trip = table.watch(from).and_then(|watch| watch.rtt).unwrap_or_default();
         let sent = net.cx.now - (net.cx.waited + round_trip / 2);
         for note in notes {
-            let Some(member) = table.get(note.subject).filter(|it| it.is_present()) else {
+            let Some(member) = table.get(note.subject).filter(|member| member.is_present()) else {
                 continue;
             };
             let notice = Notice::read(note, member, sent);
@@ -120,15 +126,16 @@ impl Warnings {
                 net.cx.silences.record(member.id, net.cx.now);
             }
             let is_trusted = member.active_watch().is_some_and(|watch| watch.probing().is_none());
-            // An observer without any doubt asks now, so that a false warning ends at once.
+            // An observer that is not probing the member yet does so now, so that a false warning
+            // ends at once.
             if is_new && notice.kind == NoteKind::Warning && is_trusted {
                 messages::send_probe_with(member.id, Rumors::default(), table, net);
             }
         }
     }
 
-    /// Does all that is due, and sets the timer. Only a timer lets this layer send, so that the
-    /// notes of many datagrams go out together.
+    /// Does all that is due, and sets the timer. This layer sends only when the input is a timer,
+    /// so that the notes of many datagrams go out together.
     pub(crate) fn proceed(
         &mut self,
         is_timer: bool,
@@ -179,7 +186,8 @@ impl Warnings {
         }
         self.history.prune(table, now);
         self.notices.retain(|id, notice| {
-            notice.is_kept(now) || table.get(*id).is_some_and(|it| notice.raises_level(it, now))
+            notice.is_kept(now)
+                || table.get(*id).is_some_and(|member| notice.raises_level(member, now))
         });
         self.doubts_sent.retain(|id, _| table.watch(*id).and_then(Watch::probing).is_some());
     }
@@ -196,6 +204,7 @@ impl Warnings {
         }
     }
 
+    /// Returns the newest notice about the current process of `member`.
     fn about(&self, member: &Member) -> Option<&Notice> {
         self.notices.get(&member.id).filter(|notice| notice.is_about(member))
     }
@@ -245,6 +254,7 @@ impl Warnings {
         self.store(member, warning, None, now);
     }
 
+    /// Issues an all-clear, if `member` has given a sign of life since the warning about it.
     fn clear_if_heard(&mut self, member: &Member, watch: &Watch, now: Timestamp) {
         let Some(warning) = self.about(member).filter(|notice| notice.warns(now)) else { return };
         if watch.signs.true_last() > Some(warning.issued) {

@@ -1,4 +1,9 @@
-//! The newest warning or all-clear about one member, and which of two takes precedence.
+//! Holds the newest warning or all-clear about one member, and decides which of two is newer.
+//!
+//! Notes are flooded, so they arrive twice, late or in the wrong order. If a late copy of the
+//! warning about `web3` could follow its all-clear, proxies would drop a healthy `web3` again. So
+//! each warning has a number, its `round`. A higher round wins, and an all-clear ends the warning
+//! of its own round.
 
 use std::time::Duration;
 
@@ -9,13 +14,15 @@ use crate::proto::context::Context;
 use crate::proto::table::Member;
 use crate::wire::warning::{Note, NoteKind};
 
-/// A warning lasts so many intervals of its subject. Without an end, one lost all-clear would
-/// exclude a healthy host for good.
-const LASTS: u32 = 4;
-/// Observers renew it after so many, …
-const RENEWED: u32 = 3;
-/// … and any notice is kept for so many, to recognise late copies.
-const KEPT: u32 = 8;
+/// Intervals of its subject for which a warning lasts. Without an end, one lost all-clear would
+/// exclude a healthy host permanently.
+const INTERVALS_UNTIL_EXPIRY: u32 = 4;
+/// Intervals after which an observer renews a warning, so that the renewal arrives before the
+/// warning expires.
+const INTERVALS_UNTIL_RENEWAL: u32 = 3;
+/// Intervals for which any notice is kept. It outlasts the warning, so that late copies are
+/// recognised and not flooded again.
+const INTERVALS_KEPT: u32 = 8;
 
 /// A [`Note`] with times on this node's clock.
 #[derive(Clone, Copy, Debug)]
@@ -77,7 +84,7 @@ impl Notice {
     }
 
     pub(super) fn expires_at(&self) -> Timestamp {
-        self.after(LASTS)
+        self.after(INTERVALS_UNTIL_EXPIRY)
     }
 
     /// Returns whether it is a warning that still stands.
@@ -92,12 +99,12 @@ impl Notice {
     }
 
     pub(super) fn is_kept(&self, now: Timestamp) -> bool {
-        now < self.after(KEPT)
+        now < self.after(INTERVALS_KEPT)
     }
 
     /// Returns from when an observer may issue the next warning.
     pub(super) fn next_warning_at(&self) -> Timestamp {
-        self.after(if self.kind == NoteKind::Warning { RENEWED } else { 1 })
+        self.after(if self.kind == NoteKind::Warning { INTERVALS_UNTIL_RENEWAL } else { 1 })
     }
 
     pub(super) fn is_same(&self, other: &Self) -> bool {

@@ -1,4 +1,8 @@
-//! Which notices this node still has to pass on, and when.
+//! Queues the warnings and all-clears that this node still has to pass on.
+//!
+//! When a rack fails, `web1` gets warnings about many members within moments, and each from several
+//! neighbours. It collects them for a short time, and sends them in one batch. A neighbour that has
+//! sent a notice does not get it back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,8 +11,9 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 
-/// The time before a note is sent once more over lossy links. Notes are not acknowledged.
-const REPEAT: Duration = Duration::from_millis(100);
+/// The time before a batch is sent once more, if the links are lossy. Notes are not acknowledged,
+/// so only a repetition makes up for a lost one.
+const REPEAT_AFTER: Duration = Duration::from_millis(100);
 
 /// The subjects of some notices, each with the members that have its notice already.
 pub(super) type Batch = BTreeMap<NodeId, BTreeSet<NodeId>>;
@@ -51,7 +56,7 @@ impl Queue {
         }
         if is_lossy {
             self.repeated.extend(self.new.keys().map(|subject| (*subject, BTreeSet::new())));
-            self.repeat_at = now + REPEAT;
+            self.repeat_at = now + REPEAT_AFTER;
         }
         std::mem::take(&mut self.new)
     }
