@@ -1,16 +1,23 @@
-//! Host checks: when an agent is absent, is only the agent gone, or its host?
+//! Finds out whether only an agent is gone, or also its host and its services.
 //!
-//! ```text
-//! witness    chooses the hosts that this node checks
-//! target     checks one of them, with a series of connects for the host and for each port
-//! port_check keeps the connects to one port below a firewall's rate limit
-//! results    reads what all witnesses have written into their records
-//! objections tells the witnesses that a member on trial still answers this node
-//! reach      the weaker evidence that only routing uses
-//! ```
+//! The agent of `web2` has stopped, so it no longer checks its server. The server may still work,
+//! or the whole host may be dead. To find out, *witnesses* connect to that host and to the ports of
+//! its services, and publish the results in their records. The witnesses are the neighbours of
+//! `web2`, and three other members, the *outsiders*. One witness's results about one absent agent
+//! are its *trial*.
 //!
-//! A *witness* is a member that checks hosts. This layer only collects facts. The module `services`
-//! decides whether they mean that something has failed.
+//! | module | what it does |
+//! |---|---|
+//! | [`witness`] | chooses the hosts that this node checks |
+//! | [`target`] | checks one of them, with a [`series`] of connects for each address |
+//! | [`port_check`] | keeps the connects to one port below a firewall's rate limit |
+//! | [`port_schedule`] | lets the witnesses take turns at a port |
+//! | [`results`] | reads what all witnesses have written into their records |
+//! | [`objections`] | tells the witnesses that a member on trial still answers this node |
+//! | [`reach`] | collects the weaker evidence that only routing uses |
+//!
+//! This layer only collects facts. The module `services` decides whether they mean that something
+//! has failed.
 
 mod objections;
 mod port_check;
@@ -42,8 +49,9 @@ pub(crate) use target::recheck_spacing;
 pub(crate) use witness::LAST_WORDS;
 use witness::{Round, Witness};
 
-/// For so long after a question about an absent host without services, the witnesses check it.
-const ASKED_FOR: Duration = Duration::from_mins(1);
+/// How long witnesses check an absent host without services after a program has asked about it.
+/// Such a host gets no trial without a request, because each trial costs records.
+const REQUEST_LASTS: Duration = Duration::from_mins(1);
 
 /// The state of this layer.
 #[derive(Debug, Default)]
@@ -54,7 +62,8 @@ pub(crate) struct HostChecks {
     is_reached: bool,
     /// The absent members that a program has asked about, and until when that counts.
     asks: BTreeMap<NodeId, Timestamp>,
-    /// The ports of services to connect to. Only an engine checks those, so they are no [`Output`].
+    /// The ports of services to connect to. Only an engine checks those, so they are not an
+    /// [`Output`].
     connects: Vec<SocketAddr>,
     idle: Option<Idle>,
 }
@@ -65,7 +74,7 @@ pub(crate) struct HostChecks {
 struct Idle {
     /// When the next check is due.
     until: Timestamp,
-    /// They can change without an event.
+    /// The neighbours when that time began. They can change without an event.
     neighbours: Vec<NodeId>,
 }
 
@@ -81,7 +90,8 @@ impl HostChecks {
         self.objections.on_change(id, records.store());
     }
 
-    /// Looks for the two steps of an objection in a message: the answer, and the vouch.
+    /// Handles the two messages of an [objection](objections): the ack of the member on trial, and
+    /// the vouch that the objector then sends to the witnesses.
     pub(crate) fn on_message(
         &mut self,
         (from, message): (Sender, &Message),
@@ -116,7 +126,7 @@ impl HostChecks {
         // A host with services is checked in any case.
         has_room
             && records.store().services(id).is_empty()
-            && self.asks.insert(id, cx.now + ASKED_FOR).is_none()
+            && self.asks.insert(id, cx.now + REQUEST_LASTS).is_none()
     }
 
     /// Does all that is due. Returns when to call again.
@@ -166,7 +176,8 @@ impl HostChecks {
         let is_idle = self.asks.is_empty() && self.witness.is_idle(&hosts, read);
         self.idle =
             is_idle.then(|| Idle { until: due, neighbours: records.neighbours().collect() });
-        // Without services, the fact is of no use to others, and the record can stay bare.
+        // If this host has no services, others need not know that its host check works, and the
+        // record can stay bare.
         let is_reached = self.is_reached && !draft.services.is_empty();
         if (&checks, &trials, is_reached) != (&draft.checks, &draft.trials, draft.is_reached)
             || reaches != draft.reaches

@@ -1,9 +1,10 @@
-//! Objections to the trial of a member that is present here.
+//! Keeps witnesses from declaring a host lost that still answers this node.
 //!
-//! Two sites may list each other as down, while one host reaches both. That host is no witness,
-//! because it misses no member. So it probes the subject of each open trial, and vouches to the
-//! witnesses, which then write that the agent is still heard. Its own record would have room for
-//! only a few hosts of the other site.
+//! Two sites list each other as down, while `hub1` reaches both. The witnesses in one site get no
+//! answer from `b1` in the other, and would call its services failed. `hub1` is not a witness,
+//! because it misses no member. So it *objects*: it probes the subject of each open trial, and
+//! vouches to the witnesses, which then write that the agent is still heard. The record of `hub1`
+//! itself would have room for only a few hosts of the other site.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,9 +19,9 @@ use crate::proto::table::Table;
 use crate::proto::timing;
 use crate::wire::Span;
 
-/// So many probes in a row go out although the witnesses still hear of the member. They last about
-/// as long as a vouch.
-const PROBES: u32 = 16;
+/// Unanswered probes in a row that go out even while the witnesses have a vouch. That may be this
+/// node's own, which it must renew. These probes last about as long as a vouch does.
+const PROBES_TO_RENEW_VOUCH: u32 = 16;
 
 #[derive(Debug, Default)]
 pub(crate) struct Objections {
@@ -63,7 +64,9 @@ impl Objections {
             }
         }
         self.open.retain(|id, _| is_on_trial(*id, records, table, net));
-        for (id, objection) in self.open.iter_mut().filter(|(_, it)| it.probe_at <= now) {
+        for (id, objection) in
+            self.open.iter_mut().filter(|(_, objection)| objection.probe_at <= now)
+        {
             objection.probe_at = net.cx.after(timing::PROBE_SPACING) + net.slack();
             if objection.probes_left > 0 || !results::is_heard(records.read(table, &net.cx), *id) {
                 objection.probes_left = objection.probes_left.saturating_sub(1);
@@ -90,10 +93,12 @@ impl Objections {
         *objection = Objection {
             counts_from: net.cx.now + interval / 2,
             probe_at: net.cx.now + interval,
-            probes_left: PROBES,
+            probes_left: PROBES_TO_RENEW_VOUCH,
         };
         let age = Span::of(net.cx.since(sent));
-        for witness in results::accusers(records.store(), id).filter(|it| table.is_present(*it)) {
+        for witness in
+            results::accusers(records.store(), id).filter(|witness| table.is_present(*witness))
+        {
             messages::send_vouch(id, witness, (age, Some(age)), table, net);
         }
     }
@@ -105,13 +110,13 @@ impl Objection {
         // step, so that the first few have objected before the rest would.
         let rank = 1 + net.cx.rng.below(table.present_count());
         let wait = timing::OBJECTION_STEP.of(net.cx.me.interval()) * (1 + rank.ilog2());
-        // If the witnesses hear of it already, that may be this node's own vouch from before a
+        // If the witnesses have a vouch already, it may be this node's own vouch from before a
         // restart, or from an earlier trial. It must be renewed before it expires.
         let is_heard = results::is_heard(records.read(table, &net.cx), id);
         Self {
             counts_from: net.cx.now,
             probe_at: net.cx.now + wait,
-            probes_left: if is_heard { PROBES } else { 0 },
+            probes_left: if is_heard { PROBES_TO_RENEW_VOUCH } else { 0 },
         }
     }
 }

@@ -1,9 +1,12 @@
-//! The connects of one witness to one port, within a budget.
+//! Keeps the connects of one witness to one port below a firewall's rate limit.
 //!
-//! `ufw limit` rejects the sixth connection in 30 s, which looks like a closed port. Quick retries
-//! would then keep this host locked out, and one witness after the other would call a healthy
-//! service failed. So a witness pauses for 10 s, and only two pauses in 30 s may be shorter. Six
-//! connections then span three full pauses, and more.
+//! `web1` checks a port of `web2`, whose agent is absent. If `web2` runs `ufw limit`, it rejects
+//! the sixth connection in 30 s, which looks like a closed port. Quick retries would then keep
+//! `web1` locked out, and one witness after the other would call a healthy service failed.
+//!
+//! So a witness pauses for 10 s, and only two pauses in 30 s may be shorter. Six connections then
+//! span three full pauses, and more. The witness exceeds this *budget* only if the port seems dead
+//! and answers no other witness.
 
 use std::time::Duration;
 
@@ -11,10 +14,10 @@ use phi_core::Timestamp;
 
 use super::series::{Series, Spacing};
 
-/// The usual pause between two connects.
+/// The usual pause between two connects. Three of them fill the 30 s of the rate limit.
 pub(super) const PAUSE: Duration = Duration::from_secs(10);
-/// The window of the rate limit, with a margin.
-const WINDOW: Duration = Duration::from_secs(32);
+/// How long an early connect counts against the budget: the 30 s of the rate limit, with a margin.
+const RATE_LIMIT_WINDOW: Duration = Duration::from_secs(32);
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct PortCheck {
@@ -29,20 +32,21 @@ pub(super) struct PortCheck {
 }
 
 impl PortCheck {
-    /// Returns whether a connect is due, and counts it. Other checks have had `other_misses`.
+    /// Returns whether a connect is due, and counts it. Other checks of the same host have had
+    /// `other_misses`. `is_agent_up` says that the agent is not missed.
     pub(super) fn take_turn(
         &mut self,
         spacing: Spacing,
         other_misses: u8,
-        in_health: bool,
+        is_agent_up: bool,
         now: Timestamp,
     ) -> bool {
         let is_due = now >= self.due_at(spacing, other_misses)
-            && self.series.take_turn(spacing, in_health, now);
+            && self.series.take_turn(spacing, is_agent_up, now);
         if is_due {
             if now < self.pause_ends {
                 let [_, newer] = self.early_until;
-                self.early_until = [newer, now + WINDOW];
+                self.early_until = [newer, now + RATE_LIMIT_WINDOW];
             }
             self.pause_ends = now + PAUSE;
         }
@@ -69,7 +73,7 @@ impl PortCheck {
         self.answers_another && now < self.allowed_at()
     }
 
-    /// Returns from when the whole budget is there.
+    /// Returns from when both early connects are allowed again.
     pub(super) const fn rested_at(self) -> Timestamp {
         let [_, newer] = self.early_until;
         newer

@@ -1,5 +1,8 @@
-//! The witnesses of an absent member take turns at its ports, so that one of them soon finds a port
-//! closed although each connects only rarely.
+//! Lets the witnesses of an absent member take turns at its ports.
+//!
+//! Each witness connects to a port of `web2` only every 10 s, to stay below a firewall's rate
+//! limit. If all did so at the same moment, a port that closes could go unnoticed for 10 s. So each
+//! witness has its own offset within that pause, counted from when `web2` became absent.
 
 use std::time::Duration;
 
@@ -7,8 +10,9 @@ use phi_core::Timestamp;
 
 use super::port_check::PAUSE;
 
-/// Each connect is a little late. One that is so close to its turn counts as on time.
-const TOLERANCE: Duration = Duration::from_millis(250);
+/// How far a connect may be from its turn and still be on time. Each connect is a little late, and
+/// correcting that each time would use up the budget for early connects.
+const TURN_TOLERANCE: Duration = Duration::from_millis(250);
 
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct PortSchedule {
@@ -37,11 +41,11 @@ impl PortSchedule {
         now: Timestamp,
     ) -> Option<Timestamp> {
         // A turn that has only just passed is the one that this node has woken up for.
-        let phase = (absent_for + PAUSE * 2).saturating_sub(self.offset + TOLERANCE);
+        let phase = (absent_for + PAUSE * 2).saturating_sub(self.offset + TURN_TOLERANCE);
         let into_pause = u64::try_from(phase.as_nanos() % PAUSE.as_nanos()).ok()?;
-        let turn = now + PAUSE - (Duration::from_nanos(into_pause) + TOLERANCE);
+        let turn = now + PAUSE - (Duration::from_nanos(into_pause) + TURN_TOLERANCE);
         let pause = turn - last;
-        let is_out_of_turn = pause > TOLERANCE && pause + TOLERANCE < PAUSE;
+        let is_out_of_turn = pause > TURN_TOLERANCE && pause + TURN_TOLERANCE < PAUSE;
         is_out_of_turn.then_some(turn)
     }
 }

@@ -1,4 +1,8 @@
-//! The evidence for routing: does a check that has worked before fail now?
+//! Collects the evidence for routing: does a check that has worked before fail now?
+//!
+//! The agent of `web2` is absent, and its server stays in the lists because it still works. If that
+//! server then dies, proxies must drop it quickly. Dropping a server is cheap to undo, so it needs
+//! less evidence than the verdict *failed*, which can start a failover.
 //!
 //! One witness is enough, with or without a majority. It reports its failure, and the other
 //! witnesses then check at once, and report an answer if they get one. `failed` never reads this.
@@ -15,15 +19,18 @@ use crate::wire::reach::{Reach, ReachReport};
 use crate::wire::record::Content;
 use crate::wire::trial::Outcome;
 
-/// So many connects in a row must be lost. Fewer would let common loss cause a stream of records.
-const MISSES: u8 = 4;
-/// A blip of the network lasts less than so many intervals.
-const BLIP: u32 = 8;
+/// Connects in a row that must be lost before a witness reports a failure. Fewer would let common
+/// loss cause a stream of records.
+const LOST_CONNECTS_MIN: u8 = 4;
+/// Intervals without an answer after which an address is reported as gone, and no longer only as
+/// unanswered. A shorter silence may be a blip of the network.
+const INTERVALS_UNTIL_GONE: u32 = 8;
 
-/// The connects to one address since its last answer. They also count in a minority.
+/// The connects to one address since its last answer. They count even while this node has no
+/// majority.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Streak {
-    /// The last one may still be answered.
+    /// How many there were. The last one may still be answered.
     connects: u8,
     began: Option<Timestamp>,
     is_refused: bool,
@@ -50,11 +57,12 @@ impl Streak {
 
     /// Returns what to report, or `None` while the latest connects leave that open.
     pub(super) fn reach(self, interval: Duration, now: Timestamp) -> Option<Reach> {
-        let is_lasting = self.began.is_some_and(|began| now >= began + interval * BLIP);
+        let is_lasting =
+            self.began.is_some_and(|began| now >= began + interval * INTERVALS_UNTIL_GONE);
         match self.connects {
             _ if self.is_refused => Some(Reach::Gone),
             0 => Some(Reach::Answers),
-            1..=MISSES => None,
+            1..=LOST_CONNECTS_MIN => None,
             _ if is_lasting => Some(Reach::Gone),
             _ => Some(Reach::Unanswered),
         }
@@ -80,7 +88,8 @@ pub(super) fn answers_another(member: &Member, port: NonZeroU16, records: Readin
     reports.any(|report| report.result(Some(port)) == Some(Reach::Answers))
 }
 
-/// Returns whether any witness reports a failure, so that the others must speak.
+/// Returns whether any witness reports a failure, so that the other witnesses must report their
+/// results.
 pub(super) fn is_in_question(member: &Member, records: Reading<'_>) -> bool {
     all_reports(member, records).any(ReachReport::has_failure)
 }

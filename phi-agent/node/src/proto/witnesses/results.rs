@@ -1,4 +1,13 @@
-//! What the witnesses together have found out about a host, and about the ports of its services.
+//! Combines what all witnesses have found out about a host, and about the ports of its services.
+//!
+//! The agent of `db1` is down, and a program wants to know whether it may replace `db1`. That one
+//! witness gets no answer proves little, because its own path may be broken. So a host is lost only
+//! if two witnesses fail where their connects should work, none gets an answer, and none hears the
+//! agent. `db1` may also be cut off from just its neighbours, so witnesses that are not neighbours,
+//! the *outsiders*, must have tried as well.
+//!
+//! A *trial* is one witness's results about one absent agent. It is *open* while it reports a
+//! failure.
 
 use std::num::NonZeroU16;
 
@@ -9,7 +18,8 @@ use crate::proto::table::Member;
 use crate::wire::record::{Check, Content};
 use crate::wire::trial::{Outcome, Trial};
 
-/// So many members must fail to reach a host. The path from one of them may be broken.
+/// Witnesses that must fail to reach a host, and outsiders that must have tried. One is not enough,
+/// because the path from that one may be broken.
 const WITNESSES_MIN: usize = 2;
 
 /// The results about one absent member. In all methods, the port `None` stands for the host check.
@@ -32,14 +42,15 @@ impl<'a> CheckResults<'a> {
     pub(crate) fn of(member: &Member, records: Reading<'a>) -> Self {
         let (id, incarnation) = (member.id, member.state.incarnation);
         let trials: Vec<_> =
-            trials(records, id).filter(|it| it.incarnation == incarnation).collect();
+            trials(records, id).filter(|trial| trial.incarnation == incarnation).collect();
         let checks: Vec<_> = checks(records, id).collect();
         // The search for non-neighbours can walk all records, and is needless without a result.
         let is_open = !trials.is_empty() || !checks.is_empty();
         Self {
             start: incarnation.start,
             outsiders: if is_open { outsiders(records, id, WITNESSES_MIN).len() } else { 0 },
-            is_heard: records.cx.has(Safeguard::StillHeard) && trials.iter().any(|it| it.hears),
+            is_heard: records.cx.has(Safeguard::StillHeard)
+                && trials.iter().any(|trial| trial.hears),
             checks,
             trials,
         }
@@ -52,7 +63,7 @@ impl<'a> CheckResults<'a> {
 
     /// Returns whether the services of the host should not be used any more.
     pub(crate) fn is_unreachable(&self) -> bool {
-        let fails = self.checks.iter().filter(|it| **it == Check::Fails(self.start));
+        let fails = self.checks.iter().filter(|check| **check == Check::Fails(self.start));
         fails.count() >= WITNESSES_MIN
             && !self.has_any_answer()
             && self.have_outsiders(None, Outcome::Tried)
@@ -81,7 +92,10 @@ impl<'a> CheckResults<'a> {
     }
 
     fn has_any_answer(&self) -> bool {
-        let answers = self.trials.iter().any(|it| it.outcomes().any(|it| it == Outcome::Answers));
+        let answers = self
+            .trials
+            .iter()
+            .any(|trial| trial.outcomes().any(|outcome| outcome == Outcome::Answers));
         answers || self.answers(None)
     }
 
@@ -90,16 +104,17 @@ impl<'a> CheckResults<'a> {
     }
 
     fn answers(&self, port: Option<NonZeroU16>) -> bool {
-        self.trials.iter().any(|it| it.outcome(port) == Outcome::Answers)
+        self.trials.iter().any(|trial| trial.outcome(port) == Outcome::Answers)
             || port.is_none() && self.checks.contains(&Check::Answers)
     }
 
     fn count(&self, port: Option<NonZeroU16>, least: Outcome) -> usize {
-        self.trials.iter().filter(|it| it.outcome(port) >= least).count()
+        self.trials.iter().filter(|trial| trial.outcome(port) >= least).count()
     }
 
     fn have_outsiders(&self, port: Option<NonZeroU16>, least: Outcome) -> bool {
-        let done = self.trials.iter().filter(|it| it.is_outsider && it.outcome(port) >= least);
+        let done =
+            self.trials.iter().filter(|trial| trial.is_outsider && trial.outcome(port) >= least);
         done.count() >= self.outsiders
     }
 }
@@ -140,11 +155,13 @@ pub(super) fn lacks_only_outsiders(records: Reading<'_>, id: NodeId) -> bool {
 /// Returns the witnesses whose trial of `id` is open.
 pub(super) fn accusers(store: &Store, id: NodeId) -> impl Iterator<Item = NodeId> {
     let accuses = move |trial: &Trial| trial.subject == id && is_open(trial);
-    let records = store.about(id).filter(move |(_, it)| it.body.content.trials.iter().any(accuses));
+    let records =
+        store.about(id).filter(move |(_, record)| record.body.content.trials.iter().any(accuses));
     records.map(|(owner, _)| owner)
 }
 
-/// A neighbour whose connects have never worked is behind a firewall, and accuses no host.
+/// Returns whether `trial` reports a failure. A neighbour whose connects have never worked is
+/// behind a firewall, so its failures do not count.
 fn is_open(trial: &Trial) -> bool {
     let counts = |outcome| trial.is_outsider || outcome != Outcome::Exhausted;
     trial.outcomes().any(|outcome| outcome >= Outcome::Tried && counts(outcome))
@@ -157,7 +174,7 @@ pub(super) fn is_heard(records: Reading<'_>, id: NodeId) -> bool {
 
 /// Returns whether the other members must hear of this node's `trial`. A verdict waits for the last
 /// tries of the non-neighbours, so their first failures leave the time to contradict it. A small
-/// cluster has none, and its neighbours give that notice.
+/// cluster has no such members, so there the first failures of the neighbours are published.
 pub(super) fn raises_question(trial: &Trial, records: Reading<'_>) -> bool {
     let is_lost = trial.outcomes().any(|outcome| outcome == Outcome::Lost);
     is_open(trial)
@@ -178,16 +195,16 @@ pub(super) fn after_return(last: &Trial, records: Reading<'_>) -> Option<Trial> 
 }
 
 /// Returns whether the host of `id` must be checked while its agent is absent. The address of one
-/// that has expired may belong to a stranger by now.
+/// that has expired may belong to another machine by now.
 pub(super) fn is_wanted(records: Reading<'_>, id: NodeId) -> bool {
     let is_needed = !records.store.services(id).is_empty() || is_asked_for(records, id);
     is_needed && !records.table.get(id).is_some_and(Member::has_expired)
 }
 
-/// Returns the first `count` witnesses that are no neighbours of `id`.
+/// Returns the first `count` witnesses that are not neighbours of `id`.
 pub(super) fn outsiders(records: Reading<'_>, id: NodeId, count: usize) -> Vec<NodeId> {
     let neighbours = records.table.observers(id);
-    let outsiders = records.store.witnesses(id).filter(|it| !neighbours.contains(it));
+    let outsiders = records.store.witnesses(id).filter(|witness| !neighbours.contains(witness));
     outsiders.take(if records.cx.has(Safeguard::Outsiders) { count } else { 0 }).collect()
 }
 
@@ -196,10 +213,13 @@ fn is_asked_for(records: Reading<'_>, id: NodeId) -> bool {
 }
 
 fn checks(records: Reading<'_>, subject: NodeId) -> impl Iterator<Item = Check> {
-    let of = move |it: &Content| Some(it.checks.iter().find(|it| it.0 == subject)?.1);
+    let of =
+        move |content: &Content| Some(content.checks.iter().find(|check| check.0 == subject)?.1);
     records.about(subject).filter_map(of)
 }
 
 fn trials(records: Reading<'_>, subject: NodeId) -> impl Iterator<Item = &Trial> {
-    records.about(subject).filter_map(move |it| it.trials.iter().find(|it| it.subject == subject))
+    records
+        .about(subject)
+        .filter_map(move |content| content.trials.iter().find(|trial| trial.subject == subject))
 }

@@ -1,4 +1,9 @@
-//! Repeated connects to one address: to a host, or to the port of a service.
+//! Counts the repeated connects to one address: to a host, or to the port of a service.
+//!
+//! One unanswered connect from `web1` to `db1` proves nothing, because it may be lost. Many prove
+//! nothing either, if a firewall has always blocked them. So a series counts the failures in a row,
+//! and remembers whether such connects have ever worked. If they fail while the agent of `db1` is
+//! up, the address is *blocked*, and later failures are no evidence.
 
 use std::time::Duration;
 
@@ -7,10 +12,12 @@ use phi_core::Timestamp;
 use super::reach::Streak;
 use crate::wire::trial::Outcome;
 
-/// So many connects in a row must fail. With 30 % loss, one series in 800 does so by chance.
-const MISSES: u8 = 10;
-/// After so many, an address that answers at all has most likely done so.
-const FIRST_MISSES: u8 = 3;
+/// Connects in a row that must fail before the outcome is final. With 30 % loss, one series in 800
+/// does so by chance.
+const MISSES_UNTIL_SETTLED: u8 = 10;
+/// Connects that must fail before the outcome is `Tried`. An address that answers at all has most
+/// likely done so by then.
+const MISSES_UNTIL_TRIED: u8 = 3;
 
 /// The pauses between two connects.
 #[derive(Clone, Copy, Debug)]
@@ -28,7 +35,7 @@ pub(super) struct Spacing {
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Series {
     has_worked: bool,
-    /// Whether all connects failed while nothing else was wrong.
+    /// Whether all connects failed while the agent was up.
     is_blocked: bool,
     /// The connects since the last answer. The last one may still be answered.
     unanswered: u8,
@@ -85,19 +92,25 @@ impl Series {
     /// Makes the outcome depend on one more connect.
     pub(super) fn reopen(&mut self) {
         if !self.is_blocked {
-            self.unanswered = self.unanswered.min(MISSES - 1);
+            self.unanswered = self.unanswered.min(MISSES_UNTIL_SETTLED - 1);
         }
     }
 
-    /// Returns whether a connect is due, and counts it. In `health`, failures mean a firewall.
-    pub(super) fn take_turn(&mut self, spacing: Spacing, in_health: bool, now: Timestamp) -> bool {
+    /// Returns whether a connect is due, and counts it. If the agent is up, a whole series of
+    /// failures means a firewall.
+    pub(super) fn take_turn(
+        &mut self,
+        spacing: Spacing,
+        is_agent_up: bool,
+        now: Timestamp,
+    ) -> bool {
         let is_due = self.due_at(spacing) <= now;
         if is_due {
             self.streak.on_connect(now);
             let counts = spacing.is_heard || self.unanswered == 0;
             (self.last, self.unanswered) =
                 (Some(now), self.unanswered.saturating_add(counts.into()));
-            self.is_blocked |= in_health && self.unanswered > MISSES;
+            self.is_blocked |= is_agent_up && self.unanswered > MISSES_UNTIL_SETTLED;
             self.has_worked &= !self.is_blocked;
         }
         is_due
@@ -106,7 +119,7 @@ impl Series {
     pub(super) fn due_at(self, spacing: Spacing) -> Timestamp {
         let pause = match self.unanswered {
             0 => spacing.answered,
-            1..=MISSES => spacing.open,
+            1..=MISSES_UNTIL_SETTLED => spacing.open,
             _ => spacing.settled,
         };
         self.last.map_or(Timestamp::ORIGIN, |last| last + pause)
@@ -116,9 +129,9 @@ impl Series {
     pub(super) const fn outcome(self, can_work: bool) -> Outcome {
         match self.unanswered {
             // A few lost connects do not take back an answer.
-            misses if self.has_worked && misses < MISSES / 2 => Outcome::Answers,
-            0..=FIRST_MISSES => Outcome::Open,
-            misses if misses <= MISSES => Outcome::Tried,
+            misses if self.has_worked && misses < MISSES_UNTIL_SETTLED / 2 => Outcome::Answers,
+            0..=MISSES_UNTIL_TRIED => Outcome::Open,
+            misses if misses <= MISSES_UNTIL_SETTLED => Outcome::Tried,
             _ if self.should_work(can_work) => Outcome::Lost,
             _ => Outcome::Exhausted,
         }
@@ -143,7 +156,7 @@ mod tests {
             (0..times).for_each(|_| assert!(series.take_turn(spacing, false, Timestamp::ORIGIN)));
             series.outcome(false)
         };
-        assert_eq!(fail(MISSES, true), Outcome::Tried);
+        assert_eq!(fail(MISSES_UNTIL_SETTLED, true), Outcome::Tried);
         assert_eq!(fail(100, false), Outcome::Tried);
         assert_eq!(fail(1, true), Outcome::Lost);
     }

@@ -1,4 +1,12 @@
-//! The checks of one member: of its host, and of the ports of its services.
+//! Checks one member's host and the ports of its services, and says what to publish about them.
+//!
+//! While the agent of `web2` is up, its neighbour `web1` checks the host only rarely, to learn
+//! whether such connects work at all. As soon as `web1` *misses* that agent, which means that it
+//! probes the agent or does not list it as up, the checks of a host with services become quick.
+//! Their result is then ready when the agent is down.
+//!
+//! Each published result is a new record for all members. So `web1` publishes one only when it can
+//! decide something.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -23,22 +31,26 @@ use crate::wire::record::Check;
 use crate::wire::service::{Service, ServiceReason};
 use crate::wire::trial::{Outcome, Trial};
 
-/// Between two checks while a verdict is open, …
-const QUICK: Duration = Duration::from_millis(250);
-/// … while the agent is absent or a check was lost, …
-const STEADY: Duration = Duration::from_secs(1);
-/// … and otherwise. A firewall may have changed.
-const RARE: Duration = Duration::from_mins(1);
-/// The same for a host without services.
-const RARE_BARE: Duration = Duration::from_mins(5);
-/// How long a datagram of an absent agent counts. One that hears nobody sends every 5 s or sooner.
+/// The least time between two checks of a missed agent's host while the outcome is open. It is
+/// short, so that a whole series has failed by the time that the agent is down.
+const SPACING_WHILE_OPEN: Duration = Duration::from_millis(250);
+/// The least time between two checks of an absent agent's host once the outcome is known, because
+/// the host may still die or return. It also applies after a lost check while the agent is up.
+const SPACING_WHILE_ABSENT: Duration = Duration::from_secs(1);
+/// The time between two checks while the agent is up. They go on because a firewall may change.
+const SPACING_WHILE_UP: Duration = Duration::from_mins(1);
+/// The same for a host without services, whose checks matter only if a program asks about it.
+const SPACING_WITHOUT_SERVICES: Duration = Duration::from_mins(5);
+/// How long a datagram of an absent agent counts as a sign of life. An agent that hears no member
+/// sends one every 5 s or sooner, so one of them can be lost.
 const HEARD_FOR: Duration = Duration::from_secs(12);
-/// More lost host checks in a row are never put down to the link.
+/// The most lost host checks in a row that are put down to a lossy link. Further ones suggest that
+/// the host has died, and make this node check its ports at once.
 const USUAL_MISSES_MAX: u8 = 3;
 
 /// Returns how often a witness checks a lost host whose agent has this `interval`.
 pub(crate) fn recheck_spacing(interval: Interval) -> Duration {
-    interval.get().max(STEADY)
+    interval.get().max(SPACING_WHILE_ABSENT)
 }
 
 /// Why this node checks a host.
@@ -48,7 +60,7 @@ pub(super) enum Role {
     Neighbour,
     /// It began when the agent was absent: for lack of others, or because it hears the agent.
     Helper,
-    /// It was chosen when the agent was absent, because it is no neighbour.
+    /// It was chosen when the agent was absent, because it is not a neighbour.
     Outsider,
 }
 
@@ -63,8 +75,9 @@ pub(super) struct Connects {
 pub(super) struct Target {
     pub(super) addr: SocketAddr,
     pub(super) role: Role,
-    /// The incarnation in which the agent was in doubt or absent at the last look.
+    /// The incarnation in which the agent was missed in the last round of checks.
     missed: Option<Incarnation>,
+    /// Until when the missed agent counts as heard, because of a datagram or a vouch.
     heard_until: Option<Timestamp>,
     /// The start of the member that was told of the last answer.
     notified_in: Option<u64>,
@@ -73,7 +86,7 @@ pub(super) struct Target {
     usual_misses: u8,
     ports: BTreeMap<NonZeroU16, PortCheck>,
     pub(super) schedule: PortSchedule,
-    /// Whether any witness reported a failure for routing at the last look.
+    /// Whether any witness reported a failure for routing in the last round of checks.
     is_in_question: bool,
 }
 
@@ -167,7 +180,8 @@ impl Target {
     /// Checks the ports of `services` from now on, but no more than `room` allows.
     pub(super) fn follow(&mut self, member: &Member, services: &[Service], room: &mut usize) {
         // A service that is not up has no open port. Its failures would look like a firewall.
-        let is_wanted = |it: &&Service| !member.is_present() || it.reason == ServiceReason::Alive;
+        let is_wanted =
+            |service: &&Service| !member.is_present() || service.reason == ServiceReason::Alive;
         let ports =
             services.iter().filter(is_wanted).filter_map(Service::witnessed_port).take(*room);
         let known = |port| self.ports.get(&port).copied().unwrap_or_default();
@@ -244,15 +258,17 @@ impl Target {
         self.heard_until.take_if(|until| now >= *until || !is_missed);
         let interval = recheck_spacing(member.interval);
         let answer = net.answer_wait(member.active_watch());
-        let is_heard = !net.cx.health.seems_unheard(interval.saturating_add(QUICK), now);
+        let is_heard =
+            !net.cx.health.seems_unheard(interval.saturating_add(SPACING_WHILE_OPEN), now);
         let spacing = |series: &Series| {
-            // The quick checks begin with the first doubt, to be done when the agent is down.
+            // The quick checks begin with the first probe of the agent, to be done when the agent
+            // is down.
             if !member.is_present() || is_missed && has_services && series.has_worked() {
-                let open = QUICK.max(interval / 4).max(net.slack()).max(answer);
+                let open = SPACING_WHILE_OPEN.max(interval / 4).max(net.slack()).max(answer);
                 let steady = interval.max(answer);
                 return Spacing { open, answered: steady, settled: steady, is_heard };
             }
-            let rare = if has_services { RARE } else { RARE_BARE };
+            let rare = if has_services { SPACING_WHILE_UP } else { SPACING_WITHOUT_SERVICES };
             Spacing { open: interval.max(answer), answered: rare, settled: rare, is_heard }
         };
         let port_spacing = |series: &Series| {
@@ -301,9 +317,13 @@ impl Target {
             is_outsider: self.role == Role::Outsider,
             hears: self.heard_until.is_some(),
             host: self.host_outcome(member, records),
-            ports: self.ports.iter().map(|(port, it)| (*port, it.series.outcome(false))).collect(),
+            ports: self
+                .ports
+                .iter()
+                .map(|(port, check)| (*port, check.series.outcome(false)))
+                .collect(),
         };
-        let has = |wanted| trial.outcomes().any(|it| it == wanted);
+        let has = |wanted| trial.outcomes().any(|outcome| outcome == wanted);
         let is_awaited = trial.is_outsider && trial.host != Outcome::Open;
         let matters = is_awaited || trial.hears || has(Outcome::Answers);
         // Each trial is a new record for all members. Good news waits until it refutes something.
@@ -332,7 +352,8 @@ impl Target {
             let found = series.streak.reach(recheck_spacing(member.interval), records.cx.now);
             // An open connect does not withdraw a result, but a first one waits for its answer.
             let reach = found.or_else(|| last_report?.result(port))?;
-            // Otherwise, witnesses could keep each other within the budget with old answers.
+            // A witness whose retry must wait withdraws its result. If it repeated an old answer,
+            // the witnesses could keep each other from retrying a dead port.
             let check = port.and_then(|port| self.ports.get(&port));
             if found.is_none() && check.is_some_and(|check| check.is_held_back(records.cx.now)) {
                 return None;
@@ -351,7 +372,8 @@ impl Target {
     }
 }
 
-/// A new witness has never seen the host check work. It relies on the member's own word.
+/// Returns whether the member's record says that its host answers host checks. A new witness has
+/// never seen that check work, and so relies on the record.
 fn can_host_check_work(member: &Member, records: Reading<'_>) -> bool {
     member.may_check_host()
         && records.cx.has(Safeguard::HostFact)
@@ -368,12 +390,17 @@ mod tests {
     /// ones has ended with an answer.
     fn counted_misses(lost: u8) -> u8 {
         let mut target = Target::new(([10, 0, 0, 1], 1).into(), Role::Neighbour);
-        let spacing = Spacing { open: QUICK, answered: QUICK, settled: QUICK, is_heard: true };
+        let spacing = Spacing {
+            open: SPACING_WHILE_OPEN,
+            answered: SPACING_WHILE_OPEN,
+            settled: SPACING_WHILE_OPEN,
+            is_heard: true,
+        };
         let mut now = Timestamp::ORIGIN;
         for connects in [lost + 1, 6] {
             target.on_answer();
             for _ in 0..connects {
-                now = now + QUICK;
+                now = now + SPACING_WHILE_OPEN;
                 assert!(target.host.take_turn(spacing, false, now));
             }
         }

@@ -1,7 +1,10 @@
-//! Chooses the hosts that this node checks: is only the agent gone, or the host?
+//! Chooses the hosts that this node checks.
 //!
-//! A node checks its neighbours rarely, to know that the check works. When one with services is
-//! absent, its neighbours check it often, and so do a few members that are no neighbours.
+//! When the agent of `web2` is absent, a few members must find out whether its host still runs, and
+//! all must agree who does so without asking each other. The neighbours of `web2` have checked it
+//! rarely all along, so they know that the check works, and now check it often. But `web2` may be
+//! cut off from just those. So the next few witnesses in the order of ids that are not its
+//! neighbours, the *outsiders*, check it too.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -23,11 +26,14 @@ use crate::wire::reach::ReachReport;
 use crate::wire::record::{CHECKED_MAX, Check, Content};
 use crate::wire::trial::{PORTS_MAX, Trial};
 
-/// So many non-neighbours check a host. Two must speak, so one of them can restart.
-const OUTSIDERS: usize = 3;
-/// They are among so many members after the subject, because the others are its neighbours.
-const CANDIDATES: usize = 16;
+/// Non-neighbours that check an absent host. A verdict needs the results of two, so the third lets
+/// one of them restart.
+const OUTSIDERS_PER_HOST: usize = 3;
+/// How many witnesses after the absent member, in the order of ids, can be its outsiders. That
+/// leaves room to skip its neighbours. A member further away need not compute them at all.
+const OUTSIDER_CANDIDATES: usize = 16;
 /// For so long after its graceful leave or the verdict, datagrams of an agent are no sign of life.
+/// An agent that stops still repeats its leave, and other datagrams may be on their way.
 pub(crate) const LAST_WORDS: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
@@ -35,7 +41,8 @@ pub(crate) struct Witness {
     targets: BTreeMap<NodeId, Target>,
     /// The members that are away or down.
     absent: BTreeSet<NodeId>,
-    /// Whether a member or a record has changed since this node last looked for absent ones.
+    /// Whether a member or a record has changed since this node last chose the absent members to
+    /// check.
     is_stale: bool,
 }
 
@@ -72,10 +79,10 @@ impl Witness {
 
     /// Returns whether no member, record or address has changed since the last round.
     pub(super) fn is_current(&self, table: &Table) -> bool {
-        let is_in_place = |(id, target): (&NodeId, &Target)| {
+        let has_same_address = |(id, target): (&NodeId, &Target)| {
             table.get(*id).is_some_and(|member| member.host() == target.addr)
         };
-        !self.is_stale && self.targets.iter().all(is_in_place)
+        !self.is_stale && self.targets.iter().all(has_same_address)
     }
 
     /// Records that the member `id` or its record has changed.
@@ -88,8 +95,8 @@ impl Witness {
         }
     }
 
-    /// Checks the hosts of `neighbours` from now on. Absent members stay, although they have no
-    /// neighbours.
+    /// Checks the hosts of `neighbours` from now on. Absent members stay targets, although they
+    /// have no neighbours.
     pub(super) fn review(&mut self, neighbours: &[NodeId], table: &Table) {
         self.targets.retain(|id, target| {
             let member = table.get(*id).filter(|member| member.host() == target.addr);
@@ -100,8 +107,10 @@ impl Witness {
             })
         });
         // Only a handshake shows that an address is the member's own.
-        for member in
-            neighbours.iter().filter_map(|id| table.get(*id)).filter(|it| it.is_established())
+        for member in neighbours
+            .iter()
+            .filter_map(|id| table.get(*id))
+            .filter(|member| member.is_established())
         {
             self.take_on(member, Role::Neighbour);
         }
@@ -117,18 +126,20 @@ impl Witness {
         if self.absent.len() != records.table.absent_count() {
             self.absent.retain(|id| records.table.get(*id).is_some());
         }
-        let is_near =
-            |id: &NodeId| records.store.witnesses(*id).take(CANDIDATES).any(|it| it == own);
+        let is_near = |id: &NodeId| {
+            records.store.witnesses(*id).take(OUTSIDER_CANDIDATES).any(|witness| witness == own)
+        };
         let near: Vec<_> =
             self.absent().filter(|id| results::is_wanted(records, *id)).filter(is_near).collect();
         for member in near.into_iter().filter_map(|id| records.table.get(id)) {
-            // Behind a bridge, the accusers choose from a smaller table, and may await this node.
+            // If one host links two sites, the accusers know fewer members than that host does.
+            // They may then choose other outsiders, and wait for this node.
             let is_stuck = results::lacks_only_outsiders(records, member.id);
-            let count = if is_stuck { CANDIDATES } else { OUTSIDERS };
+            let count = if is_stuck { OUTSIDER_CANDIDATES } else { OUTSIDERS_PER_HOST };
             let outsiders = results::outsiders(records, member.id, count);
             if outsiders.contains(&own) {
                 self.take_on(member, Role::Outsider).role = Role::Outsider;
-            } else if outsiders.len() < OUTSIDERS && records.cx.has(Safeguard::Outsiders) {
+            } else if outsiders.len() < OUTSIDERS_PER_HOST && records.cx.has(Safeguard::Outsiders) {
                 self.take_on(member, Role::Helper); // a small cluster has too few non-neighbours
             }
         }
@@ -141,7 +152,7 @@ impl Witness {
             |id: &NodeId| self.absent.contains(id) && !records.store.services(*id).is_empty();
         for (id, target) in self.targets.iter_mut().filter(|(id, _)| has_services(id)) {
             let mut witnesses = records.table.observers(*id);
-            witnesses.extend(results::outsiders(records, *id, OUTSIDERS));
+            witnesses.extend(results::outsiders(records, *id, OUTSIDERS_PER_HOST));
             let rank = witnesses.range(..records.cx.me.id()).count();
             target.schedule.set_rank(rank, witnesses.len());
         }
@@ -149,7 +160,7 @@ impl Witness {
 
     /// Records a datagram, which may be from an agent that is missed. Returns whether that is news.
     ///
-    /// It can only prevent a verdict, so it needs no proof.
+    /// Such a datagram can only prevent a verdict, so it need not be authenticated.
     pub(crate) fn on_datagram(
         &mut self,
         addr: SocketAddr,
@@ -162,10 +173,10 @@ impl Witness {
         let Ok(Header { session, .. }) = Header::parse(bytes) else { return false };
         let (table, now) = (records.table, records.cx.now);
         let id = table.owner(session).or_else(|| table.at(addr));
-        let member = id.and_then(|id| table.get(id)).filter(|it| {
-            let is_gone = is_absent(it) && now > it.since + LAST_WORDS;
-            results::is_wanted(records, it.id)
-                && (is_gone || self.targets.get(&it.id).is_some_and(Target::is_failing))
+        let member = id.and_then(|id| table.get(id)).filter(|member| {
+            let is_gone = is_absent(member) && now > member.since + LAST_WORDS;
+            results::is_wanted(records, member.id)
+                && (is_gone || self.targets.get(&member.id).is_some_and(Target::is_failing))
         });
         member.is_some_and(|member| self.take_on(member, Role::Helper).on_heard(member, now))
     }
@@ -173,7 +184,8 @@ impl Witness {
     /// Records that `id` has answered what another member has `asked`. Returns whether that is news
     /// for its trial.
     pub(super) fn on_vouch(&mut self, id: NodeId, asked: Timestamp, records: Reading<'_>) -> bool {
-        let member = records.table.get(id).filter(|it| is_absent(it) && asked > it.since);
+        let member =
+            records.table.get(id).filter(|member| is_absent(member) && asked > member.since);
         let Some((member, target)) = member.zip(self.targets.get_mut(&id)) else { return false };
         // If the host dies, the answer has expired by the time of any verdict.
         let patience = records.cx.me.config().detection.patience(member.interval);
@@ -182,7 +194,7 @@ impl Witness {
 
     /// Records that the host at `addr` answers. Returns whether a check of it was open.
     pub(crate) fn on_answer(&mut self, addr: SocketAddr) -> bool {
-        let targets = self.targets.values_mut().filter(|it| it.addr == addr);
+        let targets = self.targets.values_mut().filter(|target| target.addr == addr);
         targets.map(Target::on_answer).filter(|was_open| *was_open).count() > 0
     }
 
@@ -209,7 +221,7 @@ impl Witness {
 
     /// Discards the failures of absent members' hosts. In a minority, the fault may be here.
     pub(super) fn abstain(&mut self) {
-        self.targets.values_mut().filter(|it| it.is_missed()).for_each(Target::excuse);
+        self.targets.values_mut().filter(|target| target.is_missed()).for_each(Target::excuse);
     }
 
     /// Does the checks that are due. Returns when the next one is.
@@ -221,8 +233,9 @@ impl Witness {
     ) -> Timestamp {
         let all = self.targets.iter_mut();
         let all = all.filter_map(|(id, target)| Some((records.table.get(*id)?, target)));
-        let mut all: Vec<_> =
-            all.filter(|(it, _)| it.is_present() || results::is_wanted(records, it.id)).collect();
+        let mut all: Vec<_> = all
+            .filter(|(member, _)| member.is_present() || results::is_wanted(records, member.id))
+            .collect();
         // If there are too many, those that have been absent for the longest time are left out.
         all.sort_by_key(|(member, _)| (!member.is_present(), Reverse(member.since)));
         let (mut due, mut absent_room) = (Timestamp::MAX, PORTS_MAX);
@@ -239,7 +252,8 @@ impl Witness {
                 round
                     .reaches
                     .extend(target.reach(member, records).filter(|_| !services.is_empty()));
-            } else if records.current(member.id).is_some_and(lacks_fact) && target.take_news(member)
+            } else if records.current(member.id).is_some_and(lacks_is_reached)
+                && target.take_news(member)
             {
                 round.reached.push(member.id);
             }
@@ -250,9 +264,9 @@ impl Witness {
             records.draft().trials.iter().filter_map(|last| results::after_return(last, records));
         round.trials.extend(remaining.take(CHECKED_MAX - round.trials.len()));
         // In a fixed order, so that the same results are no change of the record.
-        round.checks.sort_by_key(|it| it.0);
-        round.trials.sort_by_key(|it| it.subject);
-        round.reaches.sort_by_key(|it| it.subject);
+        round.checks.sort_by_key(|check| check.0);
+        round.trials.sort_by_key(|trial| trial.subject);
+        round.reaches.sort_by_key(|report| report.subject);
         due
     }
 
@@ -262,7 +276,7 @@ impl Witness {
 }
 
 /// Returns whether the owner of a record would write that its host check works, and has not.
-const fn lacks_fact(record: &Content) -> bool {
+const fn lacks_is_reached(record: &Content) -> bool {
     record.is_witness && !record.is_reached && !record.services.is_empty()
 }
 
