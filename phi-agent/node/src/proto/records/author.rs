@@ -1,4 +1,10 @@
-//! The own record: what it should say, and when and in which version it is written.
+//! Writes this node's own record: what it says, when it is written, and with which version.
+//!
+//! Each record of `web1` goes to all members, so a service that flaps must not cause one for each
+//! change. Changes therefore go into a *draft*, which is written at a limited rate.
+//!
+//! The highest version wins everywhere. If other members hold a higher one in the name of `web1`,
+//! from an earlier process or a forger, the next record must exceed that *rival*.
 
 use phi_core::Timestamp;
 
@@ -8,8 +14,9 @@ use crate::ident::{Incarnation, Name};
 use crate::wire::Identity;
 use crate::wire::record::{Content, Version};
 
-/// A flapping service must not flood the cluster.
-const RECORDS: Rate = Rate::per_second(1, 8);
+/// Records per second, and in one burst. A few changes in a row spread at once, but a flapping
+/// service cannot flood the cluster.
+const RECORDS_RATE: Rate = Rate::per_second(1, 8);
 
 #[derive(Debug, Default)]
 pub(super) struct Author {
@@ -19,9 +26,9 @@ pub(super) struct Author {
     rival: Option<Version>,
     /// The start in which this process wrote its last record.
     written_in: Option<u64>,
-    of_news: Bucket,
+    news_budget: Bucket,
     /// Changes of values have a budget of the same size, so that they never delay an alarm.
-    of_values: Bucket,
+    values_budget: Bucket,
 }
 
 impl Author {
@@ -39,13 +46,16 @@ impl Author {
         &mut self.draft
     }
 
-    /// Changes what the next record says about the rest of each maintenance. That is no news.
+    /// Updates how long each maintenance still lasts, for the next record. That alone causes no
+    /// record.
     pub(super) fn count_down(&mut self, seconds_left: impl Fn(&Name) -> u32) {
-        for service in self.draft.services.iter_mut().filter(|it| it.maintenance_s > 0) {
+        for service in self.draft.services.iter_mut().filter(|service| service.maintenance_s > 0) {
             service.maintenance_s = seconds_left(&service.name);
         }
     }
 
+    /// Records that others hold a record with this `version` in the name of this node, which the
+    /// next record must overwrite.
     pub(super) fn on_rival(&mut self, version: Version, own: &Identity) {
         if version.incarnation.start == own.incarnation.start {
             self.draft.labels = Some(own.labels.clone()); // others may have taken wrong ones
@@ -56,12 +66,14 @@ impl Author {
     /// Returns when the next record is due, after the one that is `held`.
     pub(super) fn due_at(&self, held: Option<&Record>, own: Incarnation) -> Timestamp {
         // Others believe services only in the current incarnation.
-        let is_valid = held.is_some_and(|it| self.draft.is_bare() || it.version.incarnation == own);
+        let is_valid =
+            held.is_some_and(|record| self.draft.is_bare() || record.version.incarnation == own);
         if is_valid && !self.is_changed {
             return Timestamp::MAX;
         }
-        let bucket = if self.is_for_values(held, own) { self.of_values } else { self.of_news };
-        bucket.ready_at(RECORDS)
+        let bucket =
+            if self.is_for_values(held, own) { self.values_budget } else { self.news_budget };
+        bucket.ready_at(RECORDS_RATE)
     }
 
     /// Returns the version for the draft, or `None` if this incarnation has no more.
@@ -72,9 +84,9 @@ impl Author {
         now: Timestamp,
     ) -> Option<Version> {
         let is_for_values = self.is_for_values(held, incarnation);
-        let bucket = if is_for_values { &mut self.of_values } else { &mut self.of_news };
-        bucket.spend(1, RECORDS, now);
-        let version = match held.map(|it| it.version).max(self.rival) {
+        let bucket = if is_for_values { &mut self.values_budget } else { &mut self.news_budget };
+        bucket.spend(1, RECORDS_RATE, now);
+        let version = match held.map(|record| record.version).max(self.rival) {
             // Each start writes the same bare record, so a restart is no news.
             None if self.draft.is_bare() => Version::default(),
             Some(last) if last.incarnation >= incarnation => {
@@ -95,8 +107,9 @@ impl Author {
 
     /// Returns whether the next record has no other news than values.
     fn is_for_values(&self, held: Option<&Record>, own: Incarnation) -> bool {
-        held.is_some_and(|it| {
-            it.version.incarnation == own && self.draft.only_updates_values(&it.body.content)
+        held.is_some_and(|record| {
+            record.version.incarnation == own
+                && self.draft.only_updates_values(&record.body.content)
         })
     }
 }

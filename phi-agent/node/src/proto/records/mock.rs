@@ -1,4 +1,7 @@
-//! The records of [mock members](crate::proto::mocks). They share one store.
+//! Answers for the records of [mock members](crate::proto::mocks).
+//!
+//! To test one real agent in a large cluster, mocks play all other members. The agent expects each
+//! of them to acknowledge its news and to answer its pulls. All mocks share one store for that.
 
 use std::time::Duration;
 
@@ -13,7 +16,8 @@ use crate::proto::rng::Rng;
 use crate::proto::table::digest::Parts;
 use crate::wire::record::{Content, Packet, Version};
 
-/// The time between two pulls of the agent's record.
+/// The least time between two pulls of the agent's record. Without it, each packet of the agent
+/// would cause a pull while the digests differ.
 const PULL_SPACING: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
@@ -62,7 +66,8 @@ impl MockRecords {
     /// Returns the answers to a packet of the agent.
     pub(crate) fn answer(&mut self, packet: &Packet, rng: &mut Rng, now: Timestamp) -> Vec<Packet> {
         let mut acks = Vec::new();
-        for (owner, chunk) in packet.chunks.iter().filter_map(|it| Some((*it.owners.first()?, it)))
+        for (owner, chunk) in
+            packet.chunks.iter().filter_map(|chunk| Some((*chunk.owners.first()?, chunk)))
         {
             if let Some(bytes) = self.incomplete.add(owner, chunk) {
                 self.put(owner, &bytes, now);
@@ -71,7 +76,8 @@ impl MockRecords {
         }
         self.theirs = Some(packet.digest);
         let datagrams = chunks::pack(self.store.pulled(packet, rng), &self.store).into_iter();
-        let mut answers: Vec<Packet> = datagrams.map(|it| carrying(it, &self.store, now)).collect();
+        let mut answers: Vec<Packet> =
+            datagrams.map(|chunks| carrying(chunks, &self.store, now)).collect();
         let is_asked = packet.asks || packet.is_survey || packet.pull.is_some();
         let digests = self.store.digests().filter(|_| acks.is_empty());
         if is_asked && (answers.is_empty() || digests.is_some()) || !acks.is_empty() {

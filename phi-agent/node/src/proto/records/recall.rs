@@ -1,12 +1,16 @@
-//! The services of other hosts, for the next process. After a restart of all agents, only a disk
-//! can say what a dead host was running.
+//! Saves the services of other hosts, so that their alarms survive a restart of all agents.
+//!
+//! `db3` is dead, and then all other agents restart. No running member has the record of `db3` any
+//! more, so the alarms for its services would end. So each agent saves an *inventory* of each other
+//! host: the names, ports and states of its services.
 //!
 //! The disk is the last resort: a saved inventory counts only for an absent member, and only after
 //! the search among the neighbours has ended. It is then passed on like any other record.
 //!
-//! Its owner may have changed since it was saved, so it is [recalled](Content::is_recalled): it
-//! raises alarms and lists servers, but is never evidence for *failed*. That holds even if the
-//! owner was down at the time, because it may have returned while this host was off.
+//! `db3` may have changed since its inventory was saved, so the record is marked as
+//! [recalled](Content::is_recalled): it raises alarms and lists servers, but is never evidence for
+//! *failed*. That holds even if the owner was down at the time, because it may have returned while
+//! this host was off.
 
 use std::collections::BTreeMap;
 
@@ -90,7 +94,8 @@ impl Records {
         let is_same_boot = saved.boot.is_some() && saved.boot == self.recall.boot;
         for (id, Inventory { version, bytes }) in saved.of_hosts {
             let Ok(mut content) = Content::decode(&bytes) else { continue };
-            // After a power cut, a stranger may have the address, and may even listen at the port.
+            // After a power cut, another machine may have the address, and may even listen at the
+            // port.
             if !is_same_boot {
                 content.services.iter_mut().for_each(take_out_of_lists);
             }
@@ -183,7 +188,8 @@ impl Records {
     }
 }
 
-/// A bare record has the lowest version in each start, but shows that earlier services are gone.
+/// Returns the version under which to save `record`. A bare record has the lowest version in each
+/// start, but must still overrule older inventories, because it shows that their services are gone.
 fn version_to_save(record: &Record, member: &Member) -> Version {
     if !record.body.content.is_bare() {
         return record.version;
@@ -192,7 +198,8 @@ fn version_to_save(record: &Record, member: &Member) -> Version {
     record.version.max(Version { incarnation, counter: 0 })
 }
 
-/// The services of an embedded or ephemeral member end with it.
+/// Returns whether the services of `member` outlast it. Those of an embedded or ephemeral member
+/// end with that member.
 fn is_worth_saving(member: &Member, content: &Content) -> bool {
     member.state.liveness != Liveness::Left
         && !member.labels.is_ephemeral()

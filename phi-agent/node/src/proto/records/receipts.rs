@@ -1,11 +1,16 @@
-//! Which members hold the newest own record. An agent that stops must know that one does.
+//! Tracks which members hold the newest record of this node.
+//!
+//! When `db1` stops for maintenance, only its last record says that this is planned. If no other
+//! member has that record, the others call its services failed. So `db1` waits for a *receipt*
+//! before it ends.
 
 use std::collections::BTreeMap;
 
 use crate::ident::{NodeId, SessionId};
 use crate::proto::table::{Member, Table};
 
-/// Only an acknowledgement or an equal digest is a receipt. News that was given up is none.
+/// Only an acknowledgement or an equal digest is a receipt. That this node has stopped repeating
+/// the record is not.
 #[derive(Debug, Default)]
 pub(super) struct Receipts {
     /// The process of each member that holds the record. `None` while this process has written only

@@ -1,5 +1,9 @@
-//! Reminds a restarted neighbour of its last record. Its disk may have lost a write, and its wall
-//! clock may be wrong, but this node has counted the time of its maintenance.
+//! Gives a restarted neighbour its last record back.
+//!
+//! `db1` reboots during a maintenance. Its disk may have lost the last write, and with it a service
+//! or an alarm. Its wall clock may be wrong, so it cannot tell how much of the maintenance is left.
+//! But its observer `web1` still has the old record, and has counted the time. So `web1` sends both
+//! to the new process, as a *reminder*.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -17,8 +21,9 @@ use crate::proto::table::Table;
 use crate::wire::record::{Content, Packet, Version};
 use crate::wire::service::Service;
 
-/// A reminder gets no acknowledgement, so it goes with the answers to the first few packets too.
-const SENDS: u8 = 4;
+/// How often a reminder is sent. It gets no acknowledgement and may be lost, so it is repeated with
+/// the answers to the first few packets of the new process.
+const SENDS_PER_REMINDER: u8 = 4;
 
 /// A record of an earlier process of this node, as a neighbour has sent it.
 #[derive(Debug)]
@@ -45,7 +50,12 @@ pub(super) struct Reminders(BTreeMap<NodeId, Earlier>);
 impl Earlier {
     pub(super) fn of(record: &Record) -> Self {
         let body = Arc::clone(&record.body);
-        Self { version: record.version, body, received: record.received, sends_left: SENDS }
+        Self {
+            version: record.version,
+            body,
+            received: record.received,
+            sends_left: SENDS_PER_REMINDER,
+        }
     }
 
     /// Returns whether it says anything that the process with the `new` services may lack.
