@@ -1,23 +1,29 @@
-//! Groups of members that reach each other only through this node, as when `web1` links its
-//! containers with the other hosts.
+//! Finds the groups of members that reach each other only through this node.
 //!
-//! One group must leave before `web1` does, or both keep counting each other. `web1` has met both
-//! groups, so it learns of the gap only from their records, and cannot tell which one is to stay.
+//! `web1` runs containers whose agents reach only `web1`, and the cluster also has `db1` and `db2`.
+//! If `web1` left permanently, the containers and the other hosts would keep counting each other as
+//! down. So one group must leave before `web1` does.
+//!
+//! `web1` itself reaches both groups, and cannot see the gap. So each member names in its record
+//! the members that it knows from only one source. `web1` learns of the gap from those records, but
+//! cannot tell which group should stay.
 
 use super::Node;
 use crate::proto::send::greeting::storm;
 use crate::proto::table::Member;
 use crate::wire::List;
 
-/// The fewest beats between two looks. Each change sends a record to all members, and many members
-/// can change at once.
-const LOOK_BEATS: u64 = 5;
-/// The members that one beat looks at, on average. So a large table is looked at less often.
-const LOOKED_AT_PER_BEAT: u64 = 100;
+/// The fewest beats between two updates of the single-source members in this node's record. Each
+/// change sends a record to all members, and many members can change at once.
+const BEATS_BETWEEN_UPDATES_MIN: u64 = 5;
+/// An update walks the whole table. So each so many members add one beat to the time between two
+/// updates, which keeps the work per beat small in a large cluster.
+const MEMBERS_PER_EXTRA_BEAT: u64 = 100;
 
 impl Node {
     /// Returns each pair of running members in which the first counts the second, but reaches it
-    /// only through this node, which has met both. There are none if it can leave without harm.
+    /// only through this node, which has had a handshake with both. There are none if it can leave
+    /// without harm.
     pub(crate) fn linked_pairs(&self) -> Vec<(&Member, &Member)> {
         let names = |member: &Member| {
             let record = self.records().current(member.id);
@@ -39,7 +45,7 @@ impl Node {
 
     /// Names the members that rest on one source in the record of this node.
     pub(super) fn publish_single_sources(&mut self) {
-        let beats = LOOK_BEATS + self.members.len() as u64 / LOOKED_AT_PER_BEAT;
+        let beats = BEATS_BETWEEN_UPDATES_MIN + self.members.len() as u64 / MEMBERS_PER_EXTRA_BEAT;
         if !self.net.cx.me.beat().is_multiple_of(beats) {
             return;
         }

@@ -1,4 +1,9 @@
 //! Passes each datagram to the layers that it concerns.
+//!
+//! A datagram that reaches `web1` may come from the member `db1`, from a host that wants to join,
+//! or from an attacker. So it is opened first, which shows whether a member has sent it. Any sender
+//! may take part in a handshake, but all other messages count only from members. A datagram that is
+//! dropped is counted with its reason.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -41,12 +46,12 @@ impl Node {
             layers.hosts.on_message((by, message), &layers.records, members, net);
         }
         match (message, member) {
-            (Body::Records(it), Some(by)) => {
-                layers.records.on_packet(by.id, &it, members, net)?;
-                layers.hosts.on_packet(&it);
-                layers.warnings.on_notes(by.id, &it.notes, members, net);
-                layers.links.on_packet((by.id, &it), &layers.records, members, net);
-                if let Some(note) = it.path {
+            (Body::Records(packet), Some(by)) => {
+                layers.records.on_packet(by.id, &packet, members, net)?;
+                layers.hosts.on_packet(&packet);
+                layers.warnings.on_notes(by.id, &packet.notes, members, net);
+                layers.links.on_packet((by.id, &packet), &layers.records, members, net);
+                if let Some(note) = packet.path {
                     self.on_path_note(by.id, note);
                 }
             }
@@ -77,63 +82,65 @@ impl Node {
                     hello.is_joiner && storm::pass_on(from.addr, &hello.cluster, members, net);
                 if is_passed_on { Ok(()) } else { handshake::challenge(from, sessions, net) }
             }
-            (_, Message::Challenge(it)) => {
-                handshake::on_challenge(from, it, sessions, members, net)
+            (_, Message::Challenge(challenge)) => {
+                handshake::on_challenge(from, challenge, sessions, members, net)
             }
-            (_, Message::Join(it)) => handshake::on_join(from, &it, sessions, members, net),
+            (_, Message::Join(join)) => handshake::on_join(from, &join, sessions, members, net),
             (_, Message::Welcome(it)) => handshake::on_welcome(from, &it, sessions, members, net),
-            (_, Message::Refused(it)) if it.reason == Refusal::UnknownKey => {
-                sealing::on_key_refused(from, it, members, &net.cx)
+            (_, Message::Refused(refused)) if refused.reason == Refusal::UnknownKey => {
+                sealing::on_key_refused(from, refused, members, &net.cx)
             }
-            (_, Message::Refused(it)) => handshake::on_refused(from, it, sessions, members, net),
+            (_, Message::Refused(refused)) => {
+                handshake::on_refused(from, refused, sessions, members, net)
+            }
             (None, _) => Err(DropReason::Unproven),
-            (Some(from), Message::Heartbeat(it)) => {
-                hearing::on_heartbeat(from, &it, members, net)?;
-                rumors::on_rumors(from, &it.rumors, relays, members, net)
+            (Some(from), Message::Heartbeat(heartbeat)) => {
+                hearing::on_heartbeat(from, &heartbeat, members, net)?;
+                rumors::on_rumors(from, &heartbeat.rumors, relays, members, net)
             }
-            (Some(from), Message::Gossip(it)) => {
-                hearing::hear(from, it.incarnation, true, members, net)?;
-                rumors::on_rumors(from, &it.rumors, relays, members, net)
+            (Some(from), Message::Gossip(gossip)) => {
+                hearing::hear(from, gossip.incarnation, true, members, net)?;
+                rumors::on_rumors(from, &gossip.rumors, relays, members, net)
             }
-            (Some(from), Message::Probe(it)) if !net.cx.me.is_running() => {
-                hearing::on_probe(from, &it, members, net)
+            (Some(from), Message::Probe(probe)) if !net.cx.me.is_running() => {
+                hearing::on_probe(from, &probe, members, net)
             }
-            (Some(from), Message::Probe(it)) => {
-                hearing::on_probe(from, &it, members, net)?;
-                rumors::on_rumors(from, &it.rumors, relays, members, net)
+            (Some(from), Message::Probe(probe)) => {
+                hearing::on_probe(from, &probe, members, net)?;
+                rumors::on_rumors(from, &probe.rumors, relays, members, net)
             }
-            (Some(from), Message::Ack(it)) => {
-                hearing::on_ack(from, &it, relays, members, net)?;
-                rumors::on_rumors(from, &it.rumors, relays, members, net)
+            (Some(from), Message::Ack(ack)) => {
+                hearing::on_ack(from, &ack, relays, members, net)?;
+                rumors::on_rumors(from, &ack.rumors, relays, members, net)
             }
             (Some(from), Message::Relay(it)) => hearing::on_relay(from, it, relays, members, net),
-            (Some(from), Message::Pull(it)) => {
-                hearing::hear(from, it.incarnation, true, members, net)?;
-                sync::on_pull(from, &it, members, net)
+            (Some(from), Message::Pull(pull)) => {
+                hearing::hear(from, pull.incarnation, true, members, net)?;
+                sync::on_pull(from, &pull, members, net)
             }
-            (Some(from), Message::Page(it)) => {
-                hearing::hear(from, it.incarnation, true, members, net)?;
-                learn::on_page(from, &it, members, net)
+            (Some(from), Message::Page(page)) => {
+                hearing::hear(from, page.incarnation, true, members, net)?;
+                learn::on_page(from, &page, members, net)
             }
-            (Some(from), Message::Query(it)) => {
-                hearing::hear(from, it.incarnation, true, members, net)?;
-                query::on_query(from, &it, members, net)
+            (Some(from), Message::Query(question)) => {
+                hearing::hear(from, question.incarnation, true, members, net)?;
+                query::on_query(from, &question, members, net)
             }
-            (Some(from), Message::Report(it)) => {
-                hearing::hear(from, it.incarnation, true, members, net)?;
-                query::on_report(from, &it, questions, &mut net.cx)
+            (Some(from), Message::Report(report)) => {
+                hearing::hear(from, report.incarnation, true, members, net)?;
+                query::on_report(from, &report, questions, &mut net.cx)
             }
-            (Some(from), Message::Introduction(it)) => {
-                hearing::hear(from, it.incarnation, true, members, net)?;
-                storm::on_introduction(it.joiner, members, net)
+            (Some(from), Message::Introduction(introduction)) => {
+                hearing::hear(from, introduction.incarnation, true, members, net)?;
+                storm::on_introduction(introduction.joiner, members, net)
             }
-            (Some(from), Message::Address(it)) => {
-                hearing::hear(from, it.incarnation, true, members, net)?;
-                sessions.translations.on_note(from.id, it.note, members, net);
+            (Some(from), Message::Address(address)) => {
+                hearing::hear(from, address.incarnation, true, members, net)?;
+                sessions.translations.on_note(from.id, address.note, members, net);
                 Ok(())
             }
-            (Some(from), Message::Leave(it)) => leave::on_leave(from, it, members, net),
-            (Some(from), Message::LeaveAck(it)) => leave::on_leave_ack(from.id, it, &mut net.cx),
+            (Some(from), Message::Leave(notice)) => leave::on_leave(from, notice, members, net),
+            (Some(from), Message::LeaveAck(ack)) => leave::on_leave_ack(from.id, ack, &mut net.cx),
         }
     }
 }

@@ -1,5 +1,9 @@
-//! Connects the search for other paths and the test of `advertise` with the records, whose packets
-//! carry their notes.
+//! Connects the search for other addresses, and the test of `advertise`, with the records.
+//!
+//! If the path from `web1` to `db1` fails, `web1` asks a helper at which address that helper
+//! reaches `db1`. And `db1` asks other members to test whether its advertised address works. The
+//! layer `session` decides both, but their notes travel in the packets of the layer `records`. This
+//! file passes the notes between the two.
 
 use super::Node;
 use crate::ident::{NodeId, SessionId};
@@ -13,7 +17,9 @@ impl Node {
         self.sessions.own_address.is_wrong()
     }
 
-    pub(super) fn look_at_paths(&mut self) {
+    /// Continues the searches and the test in each beat, and keeps the local address in this node's
+    /// record up to date.
+    pub(super) fn review_paths(&mut self) {
         let Self { layers, sessions, members, net, .. } = self;
         sessions.reroutes.on_beat(layers.links.unanswered(), &layers.records, members, net);
         sessions.own_address.on_beat(&layers.records, members, net);

@@ -1,4 +1,7 @@
 //! Passes each rumor to the layer that it concerns.
+//!
+//! A *rumor* is one piece of news about a member, such as "`db1` is down" or "I accuse `db1`". One
+//! message from `web2` can carry several, about different members and for different layers.
 
 use crate::proto::detect::{Relays, accuse, relayed_vouch};
 use crate::proto::diagnose::cause;

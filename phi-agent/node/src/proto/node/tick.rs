@@ -1,4 +1,8 @@
 //! Passes each timer that is due to the layer that has set it.
+//!
+//! Suppose that `web1` is busy, and its timer to accuse `db1` fires while a heartbeat of `db1`
+//! still waits in the socket. `web1` would accuse a healthy member. So a timer that judges a member
+//! or sends news is postponed until all datagrams that arrived before it have been read.
 
 use std::time::Duration;
 
@@ -16,10 +20,12 @@ use crate::proto::send::news::broadcast;
 use crate::proto::send::repair::sync;
 use crate::proto::session::sealing;
 
-/// The wait with a verdict or with news while datagrams that arrived before it are not read.
-const JUDGE_AGAIN: Duration = Duration::from_millis(10);
-/// After so many outputs for one input, and one for each member, further judgements wait as long.
-const BURST: usize = 64;
+/// How long a judgement or news is postponed, while earlier datagrams are unread or after a burst.
+/// It is short, because it adds to the time of a verdict.
+const POSTPONE_BY: Duration = Duration::from_millis(10);
+/// Outputs for one input, on top of one for each member, after which further judgements are
+/// postponed. Many judgements at once, as after a partition, would overrun the receivers.
+const OUTPUTS_PER_BURST: usize = 64;
 
 impl Node {
     pub(super) fn on_timers(&mut self, read_until: Timestamp) {
@@ -37,11 +43,11 @@ impl Node {
                     | Timer::Tell
             );
             // Many judgements at once would overrun the receivers.
-            let is_burst = self.net.cx.outbox.pending() > BURST + self.members.len();
+            let is_burst = self.net.cx.outbox.pending() > OUTPUTS_PER_BURST + self.members.len();
             if waits_for_input && (due > read_until || is_burst && timer != Timer::Tell) {
                 // A sign of life may be among the datagrams that are not read yet. So may more
                 // news: a node that is behind sends fewer and fuller datagrams.
-                self.net.cx.timers.postpone(timer, due, now + JUDGE_AGAIN);
+                self.net.cx.timers.postpone(timer, due, now + POSTPONE_BY);
             } else {
                 self.on_timer(timer, due);
             }
@@ -62,7 +68,7 @@ impl Node {
             Timer::Gone(id) => forget::on_timer(id, layers.records.runner(id), members, net),
             Timer::Collect => broadcast::announce(members, net),
             Timer::Takeover => duties::take_over(members, net),
-            Timer::Dead => probe::ask_a_dead(members, net),
+            Timer::Dead => probe::probe_next_down_member(members, net),
             Timer::Contact(addr) => hello::on_due(addr, members, net),
             Timer::Handshake(addr) => hello::on_handshake_timeout(addr, members, net),
             Timer::Leave => leave::repeat(members, net),
@@ -77,7 +83,7 @@ impl Node {
     fn on_beat(&mut self, due: Timestamp) {
         heartbeat::begin_beat(due, &self.members, &mut self.net.cx);
         self.beat_layers(due);
-        self.look_at_paths();
+        self.review_paths();
         let Self { sessions, members, net, .. } = self;
         isolation::check_unheard(members, net);
         sync::on_beat(members, net);
