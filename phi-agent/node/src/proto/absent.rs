@@ -1,7 +1,11 @@
-//! The states of a member that is not present, and how the wire and the disk encode them.
+//! Names the states of a member that is not present, and how the wire and the disk encode them.
 //!
-//! The wire and the disk have only *away*, *down* and *left*. The other states are special values
-//! of those. Rules ask for an [`Absent`], and `membership::absence` decides what comes next.
+//! `db1` may have announced a restart, or be missing after a power cut, or have been down for days.
+//! The rules treat each case differently. But the wire and the disk have only *away*, *down* and
+//! *left*, and the other states are special values of those.
+//!
+//! So this file converts them in one place. Rules ask for an [`Absent`], and `membership::absence`
+//! decides what comes next.
 
 use std::time::Duration;
 
@@ -24,8 +28,8 @@ pub(crate) enum Absent {
     Expired,
     /// It has left permanently.
     Left,
-    /// This node has left it permanently. It is only an address on the disk, where the next process
-    /// looks for members because the seeds may have died.
+    /// This node has permanently left the member's cluster. The member is only an address on the
+    /// disk, where the next process looks for members because the seeds may have died.
     Parted,
 }
 

@@ -1,4 +1,8 @@
-//! What can change for a member, apart from its state.
+//! Lists what an event can report about a member, or about this node itself.
+//!
+//! A program that follows the events of `web1` must know whether `db1` has gone down, has only
+//! moved to another address, or has lost its link to `web1`. Each event carries a [`Change`] that
+//! says so, with a fixed name for all output.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -32,7 +36,7 @@ pub enum Change {
     },
     /// The member was gone, and has been removed from the list.
     Forgotten,
-    /// The member was gone, and another one with its name or address has taken its place.
+    /// The member was gone, and another one with its name or address has replaced it.
     Replaced,
     /// This node itself is cut off, or is connected again.
     Standing(Standing),

@@ -1,4 +1,8 @@
-//! The lower layers with a few members, for tests that need no `Node`.
+//! Builds the lower layers with a few members, for tests that need no `Node`.
+//!
+//! A test of one rule, such as "member 0 answers the pull of member 1", should not have to run
+//! handshakes first. [`layers`] returns a table and a transport in which those are done, and
+//! [`drain`] returns what the rule has sent.
 
 use std::time::Duration;
 
@@ -13,7 +17,9 @@ use super::table::{Sender, SessionTokens};
 use crate::ident::{Incarnation, NodeId};
 use crate::wire::{self, Datagram, Message, Presence, SessionToken};
 
+/// The time at which tests begin. It is far from the origin, so that they can go back in time.
 pub(super) const NOW: Timestamp = Timestamp::from_nanos(1 << 40);
+/// The incarnation in which all members begin.
 pub(super) const FIRST: Incarnation = Incarnation::of_start(1);
 
 pub(crate) fn id(number: u16) -> NodeId {
@@ -34,18 +40,18 @@ pub(super) fn presence(number: u16) -> Presence {
     Presence { name, addr: ([127, 0, 0, 1], number).into(), ..wire::member(number, 1) }
 }
 
-/// Returns the layers of member 0, which has met the members 1 to `count`.
+/// Returns the layers of member 0, which has completed handshakes with the members 1 to `count`.
 pub(super) fn layers(count: u16) -> (Membership, Transport) {
     layers_with_met(count, count.into())
 }
 
-/// The same, but the node has met only so many members, in the order of their ids.
+/// Like [`layers`], but only the first `met` members have completed a handshake.
 pub(super) fn layers_with_met(count: u16, met: usize) -> (Membership, Transport) {
     let mut members = Membership::new(&config(0));
     let mut net = Transport::new(Context::new(config(0), &[0; 32], NOW));
-    for (place, member) in (1..=count).map(presence).enumerate() {
+    for (index, member) in (1..=count).map(presence).enumerate() {
         members.admit(&member, member.addr, None, &mut net).expect("room");
-        if place < met {
+        if index < met {
             meet(member.id, &mut members);
         }
     }
@@ -53,6 +59,7 @@ pub(super) fn layers_with_met(count: u16, met: usize) -> (Membership, Transport)
     (members, net)
 }
 
+/// Records a completed handshake with `id`.
 pub(super) fn meet(id: NodeId, members: &mut Membership) {
     let (shown, expected) = (SessionToken::default(), SessionToken::default());
     members.meet(id, SessionTokens { shown, expected, version: wire::Version::NEWEST }, NOW);

@@ -1,4 +1,8 @@
-//! What must hold in a node after each input. The simulator checks that in every build.
+//! Reports a broken invariant: something that must hold in a node after each input.
+//!
+//! If a defect leaves the state of `web1` inconsistent, the wrong verdict may come minutes later,
+//! or only with another seed. So the simulator checks the invariants in every build, and a failure
+//! names the invariant and the member.
 
 use crate::ident::NodeId;
 

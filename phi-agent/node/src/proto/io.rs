@@ -1,4 +1,9 @@
-//! What goes into a node and what comes out of it.
+//! Defines what goes into a node and what comes out of it.
+//!
+//! A node does no IO, so that the same code runs in an agent and in the simulator. When a heartbeat
+//! of `db1` reaches `web1`, the program around the node, its *driver*, hands that in as an
+//! [`Input`]. The node answers with [`Output`]s, such as a datagram to send or an [`Event`] to
+//! report.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -13,13 +18,16 @@ use crate::ident::{Incarnation, Name, NodeId};
 use crate::seal::Ring;
 use crate::wire::{Cause, Interval, Labels, Presence, Refusal, Report};
 
-/// The most members from before a start whose addresses are tried.
+/// The most members from before a start whose addresses are tried. One that answers is enough to
+/// find the cluster again, so a large cluster need not be greeted all at once.
 pub const REMEMBERED_MAX: usize = 64;
 
-/// The most addresses that are used as seeds.
+/// The most addresses that are used as seeds. Each seed gets hellos forever, so a long list must
+/// not become a flood.
 pub const SEEDS_MAX: usize = 64;
 
-/// The most members whose heartbeats are reported at a time.
+/// The most members whose heartbeats are reported to the driver at a time. Each of their heartbeats
+/// causes an output.
 pub const LISTENED_MAX: usize = 16;
 
 /// Something that the node must handle.
@@ -81,7 +89,8 @@ pub enum InternalInput<'a> {
     /// Use what an earlier process of this node knew. The node looks for these members for half a
     /// minute, and misses those that do not return.
     Remembered(&'a Memory),
-    /// Forget the members of this name that were known before the last start and never met since.
+    /// Forget the members of this name that were known before the last start, and have not
+    /// completed a handshake since.
     ForgetMissing(&'a str),
 }
 

@@ -1,4 +1,8 @@
-//! The hash chain that ties a graceful leave to its session, and the keyed hash for all secrets.
+//! Makes a graceful leave impossible to forge, and provides the keyed hash for all secrets.
+//!
+//! If a liar could say that `db1` has left, it could hide the crash of `db1`. So each process has a
+//! secret *leave token*, and its session id is a hash of that. `db1` reveals the token when it
+//! leaves, and each member can check it, even if the news comes through others.
 
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest as _, Sha256};
@@ -12,7 +16,7 @@ use crate::wire::{LeaveToken, WireState};
 /// left: token        away: hash(token)        session: hash(hash(token))
 /// ```
 ///
-/// So a member that is away can still leave, and no other one can say that it has left.
+/// So a member that is away can still leave, and no other member can say that it has left.
 pub(crate) fn session_of(leave_token: LeaveToken) -> SessionId {
     let LeaveToken(bytes) = hashed(hashed(leave_token));
     SessionId::from_bits(u128::from_be_bytes(bytes))
@@ -23,8 +27,8 @@ pub(crate) fn hashed(LeaveToken(bytes): LeaveToken) -> LeaveToken {
     LeaveToken(first_half(&Sha256::digest(bytes).into()))
 }
 
-/// Returns whether only the process with this session can have said `wire_state` about itself. What
-/// others may find out is not checked.
+/// Returns whether `wire_state` has the leave token that it needs, which only the process with this
+/// `session` can have revealed. *Alive* and *down* need none, because other members find those out.
 pub(crate) fn is_own_word(wire_state: WireState, session: SessionId) -> bool {
     match wire_state {
         WireState::Alive | WireState::Down => true,
@@ -39,8 +43,8 @@ pub(crate) fn is_own_word(wire_state: WireState, session: SessionId) -> bool {
 /// Returns the HMAC-SHA256 of `parts`, one after the other.
 pub(crate) fn keyed(key: &[u8; 32], parts: &[&[u8]]) -> [u8; 32] {
     let mut block = [0; 64]; // HMAC fills up shorter keys with zeros itself
-    for (place, byte) in block.iter_mut().zip(key) {
-        *place = *byte;
+    for (target, byte) in block.iter_mut().zip(key) {
+        *target = *byte;
     }
     let mut mac = Hmac::<Sha256>::new(&block.into());
     for part in parts {

@@ -1,4 +1,8 @@
-//! Pseudo-random numbers for jitter, never for secrets. A seed always gives the same numbers.
+//! Draws pseudo-random numbers for jitter and for choosing members, never for secrets.
+//!
+//! If `web1` and `web2` start together, they should not retry in step, or both ask the same helper.
+//! But the simulator must be able to replay a run. So each node draws from this generator, which
+//! always gives the same numbers for the same seed.
 
 use std::time::Duration;
 
@@ -36,8 +40,8 @@ impl Rng {
     pub(crate) fn draw<T: Copy>(&mut self, choices: &mut Vec<T>, count: usize) -> Vec<T> {
         let mut drawn = Vec::new();
         while drawn.len() < count && !choices.is_empty() {
-            let place = self.below(choices.len());
-            drawn.push(choices.swap_remove(place));
+            let index = self.below(choices.len());
+            drawn.push(choices.swap_remove(index));
         }
         drawn
     }

@@ -1,4 +1,11 @@
-//! The state of a member, and which claim about it takes precedence. Also the state of this node.
+//! Defines the states of a member, and which of two claims about it takes precedence.
+//!
+//! `web1` hears from one neighbour that `db1` is down, and from another that it is up. All members
+//! must reach the same result, in whichever order such claims arrive. So each claim names an
+//! incarnation of `db1`, and [`State::yields_to`] decides.
+//!
+//! [`Standing`] and [`Majority`] describe this node itself: whether it reaches the others, and how
+//! many.
 
 use std::time::Duration;
 
@@ -8,8 +15,8 @@ use serde::{Deserialize, Serialize};
 use crate::ident::Incarnation;
 use crate::wire::{LeaveToken, Span, WireState};
 
-/// How often a member can have started between two signs of it. Higher claims are
-/// ignored, so no lie uses up the numbers.
+/// The most starts by which a claim may be ahead of the known incarnation of a member. Higher
+/// claims are ignored, so that no lie can use up the numbers.
 pub(crate) const STARTS_MAX: u64 = 1 << 16;
 
 /// Returns whether `claim` is too many starts ahead of `known` to be believed.
@@ -17,7 +24,8 @@ pub(crate) const fn is_far_ahead(claim: Incarnation, known: Incarnation) -> bool
     claim.start.saturating_sub(known.start) > STARTS_MAX
 }
 
-/// The longest time that a member can announce to be away.
+/// The longest time that a member can announce to be away. It is not monitored meanwhile, so
+/// without a limit, a host that never returns would never be reported.
 pub const AWAY_MAX: Duration = Duration::from_hours(24);
 
 /// Whether a member is there, as an observer sees it.
@@ -142,7 +150,7 @@ impl State {
     /// incarnation, a claim must be worse. The only exception is a sign of life of a suspect. So a
     /// member that is away, is down or has left needs a higher incarnation to come back.
     ///
-    /// Source: \[SWIM02\] section 4.2. Leaving is added as the last word.
+    /// Source: \[SWIM02\] section 4.2. *Left* is added, and wins against all other states.
     #[must_use]
     #[doc(hidden)]
     pub const fn yields_to(self, claim: Self) -> bool {
@@ -187,9 +195,9 @@ impl Standing {
 
 /// How many members a node sees. Ask for the majority before you act on a verdict.
 ///
-/// A node that starts for the first time knows only the members that it has met. So check, too,
-/// that `known` is at least the size of your cluster. A node with seeds sees no majority before it
-/// has met a member.
+/// A node that starts for the first time knows only the members that it has found so far. So also
+/// check that `known` is at least the size of your cluster. A node with seeds sees no majority
+/// before it has completed a handshake with a member.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Majority {

@@ -1,4 +1,8 @@
-//! Counters: what arrived, what was sent, and what was dropped for which reason.
+//! Counts what a node has received and sent, and what it has dropped for which reason.
+//!
+//! If `web3` has the wrong key, `db1` drops its datagrams. A log line for each would let any host
+//! flood the log. So `db1` counts each drop under a [`DropReason`], and the agent publishes the
+//! counters as metrics.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,6 +1,21 @@
-//! The lengths of time of the protocol, as parts of a node's own interval between heartbeats.
+//! Defines the lengths of time of the protocol, as parts of the interval between heartbeats.
 //!
-//! To see what a length is for, change it here and run its row of the simulator:
+//! `web1` may send a heartbeat every 200 ms in one rack, or every 3 s between sites. All its waits
+//! must scale with that, so each is a [`Permille`] of the interval: `Permille(200)` is 0.2 s by
+//! default. The comments use these terms:
+//!
+//! | term | meaning |
+//! |---|---|
+//! | subject | The member that an observer watches or probes. |
+//! | sign | Any evidence that the subject is alive, such as a heartbeat or an answer. |
+//! | doubt | The time in which an observer probes the subject, because a sign is late. |
+//! | deaf | The subject's heartbeats arrive, but it does not hear the observer. |
+//! | stall | A process ran late, as when its host swaps. |
+//! | lapse | A silence beyond the timeout, which the subject has survived. |
+//! | notice | A message that tells a member that others believe it is gone. |
+//! | helper | A member that probes the subject for an observer. It answers with a *vouch*. |
+//!
+//! To see what a length is for, change it here and run its *row*, a scenario of the simulator:
 //!
 //! ```sh
 //! cargo run --release -p phi-agent -- simulate --table --quick --row host-death-32
@@ -45,22 +60,23 @@ pub(crate) fn may_again(mark: &mut Timestamp, wait: Duration, now: Timestamp) ->
 /// If longer: `host-death-32` takes 3.9 s.
 pub(crate) const PROBE_SPACING: Permille = Permille(200);
 
-/// No doubt arises so soon after a sign of life that was not a heartbeat.
+/// How long after a sign that was not a heartbeat an observer waits before it probes again.
 ///
 /// If longer: in `deaf-32`, healthy members are blamed.
 pub(crate) const DOUBT_AFTER_SIGN: Permille = Permille(600);
 
-/// The age of the last sign that a subject hears this node. After that, this node asks.
+/// The highest age of the last sign that a subject hears this node. After that, this node probes
+/// it.
 ///
 /// If shorter: `traffic-32` is 1,694 B/s. If longer: `deaf-32` takes 13 s.
 pub(crate) const HEARD_MAX: Permille = Permille(3_200);
 
-/// How much longer than the patience a subject may seem deaf before that counts.
+/// How much longer than the silence timeout a subject may seem deaf before it is accused.
 ///
 /// If shorter: in `deaf-32` and `pause-2600ms`, healthy members are reported.
 pub(crate) const DEAF_EXTRA: Permille = Permille(1_200);
 
-/// The shortest patience after a stall is this and 1.5 times the stall.
+/// After a stall, the silence timeout is at least this margin plus 1.5 times the stall.
 ///
 /// If shorter: `starved-3` has 14 runs with a false down instead of 8.
 pub(crate) const STALL_EXTRA: Permille = Permille(1_200);
@@ -70,12 +86,12 @@ pub(crate) const STALL_EXTRA: Permille = Permille(1_200);
 /// If longer: `starved-3` has 24 runs with a false down instead of 8.
 pub(crate) const STALL: Permille = Permille(50);
 
-/// How late a wake-up must be to be credited to all members.
+/// How late a wake-up must be before the lost time is deducted from the silence of all members.
 ///
 /// If longer: `starved-3` has 19 runs with a false down instead of 8.
 pub(crate) const CREDIT: Permille = Permille(500);
 
-/// How long a stall is remembered.
+/// How long a stall is remembered, and extends the silence timeout.
 ///
 /// If shorter: `starved-3` has 20 runs with a false down instead of 8.
 pub(crate) const STALL_MEMORY: Permille = Permille(60_000);
@@ -85,12 +101,14 @@ pub(crate) const STALL_MEMORY: Permille = Permille(60_000);
 /// If shorter: `partition-32` takes 5.3 s.
 pub(crate) const CLAIM: Permille = Permille(2_000);
 
-/// How long a single voter waits before silence decides.
+/// How long a silence must last for a verdict if there is only one voter, which may be cut off
+/// itself.
 ///
 /// If longer: `host-death-2` takes 19 s.
 pub(crate) const SOLE_VOTER: Permille = Permille(5_000);
 
-/// A neighbour that is silent for longer counts towards isolation.
+/// A neighbour that is silent for longer counts as a sign that this node is cut off, or that their
+/// link is broken.
 ///
 /// If longer: in `deaf-32`, healthy members are blamed.
 pub(crate) const ISOLATED_SILENCE: Permille = Permille(1_500);
@@ -100,12 +118,12 @@ pub(crate) const ISOLATED_SILENCE: Permille = Permille(1_500);
 /// If longer: `partition-32` takes 7.7 s.
 pub(crate) const CHALLENGE: Permille = Permille(500);
 
-/// A member that was silent for so long may have been cut off. Its view of others may be old.
+/// A member that was silent for this long may have been cut off, so its view of others may be old.
 ///
 /// If shorter: `kill-32` takes 0.65 s.
 pub(crate) const AWAY: Permille = Permille(2_000);
 
-/// How long a member that is back gets news directly and has no vote.
+/// How long a member that is back gets news directly, and has no vote because its view is old.
 ///
 /// If longer: `host-death-32-loss-40` takes 4.2 s.
 pub(crate) const RETURNED: Permille = Permille(3_000);
@@ -120,20 +138,25 @@ pub(crate) const RUMOR_AGE: Permille = Permille(3_000);
 /// Between two probes of a subject that left many unanswered. It limits traffic.
 pub(crate) const PROBE_SPACING_SLOW: Permille = Permille(1_000);
 
-/// The earliest doubt after a heartbeat, however regular the heartbeats were, …
+/// The earliest doubt after a heartbeat, however regular the heartbeats were. Without this margin,
+/// a heartbeat that is only slightly late would cause probes.
 pub(crate) const DOUBT_MIN: Permille = Permille(1_150);
 
-/// … and the latest doubt.
+/// The latest doubt after a heartbeat, however irregular the heartbeats were. It leaves time for
+/// several probes before the silence timeout.
 pub(crate) const DOUBT_MAX: Permille = Permille(2_000);
 
-/// A new neighbour whose first sign takes so long may have been cut off.
+/// A new neighbour whose first sign takes this long may have been cut off, so its view of others
+/// may be old.
 pub(crate) const NEVER_HEARD: Permille = Permille(1_000);
 
-/// How long a new neighbour may take to give its first sign before it is asked.
+/// How long a new neighbour may take to give its first sign before it is probed. It gets a
+/// heartbeat at once, and should answer that.
 pub(crate) const FIRST_SIGN: Permille = Permille(50);
 
-/// How much older the signs of one direction of a link must be than those of the other, if the link
-/// is broken. Turns make a difference of one interval, and returned heartbeats of another one.
+/// How much older the signs of one direction of a link must be than those of the other, before that
+/// direction counts as broken. On a healthy link, the two ends send at different times, which makes
+/// a difference of one interval. An echo waits for the next heartbeat, which makes another one.
 pub(crate) const ONE_SIDED: Permille = Permille(2_000);
 
 /// How long a link must seem broken in one direction before that is reported.
@@ -143,7 +166,7 @@ pub(crate) const FAULT_LASTS: Permille = Permille(1_000);
 /// long.
 pub(crate) const PHI_WAIT: Permille = Permille(5_000);
 
-/// How much stalls and lapses may add to the patience. It limits what a member can gain by
+/// How much stalls and lapses may add to the silence timeout. It limits what a member can gain by
 /// declaring stalls.
 pub(crate) const STRETCH_MAX: Permille = Permille(6_000);
 
@@ -159,28 +182,31 @@ pub(crate) const BUSY_SILENCE: Permille = Permille(3_000);
 /// The longest backlog that counts for a member. It limits the gain from declaring one.
 pub(crate) const BACKLOG_MAX: Permille = Permille(20_000);
 
-/// The longest join storm at the seeds after the start of this node.
+/// The longest time after its start for which this node excuses a silent seed, because a whole
+/// fleet may be joining there. It limits how late a dead seed is detected.
 pub(crate) const JOIN_STORM_MAX: Permille = Permille(60_000);
 
-/// Between two repetitions of an accusation.
+/// Between two repetitions of an accusation, which expires unless it is repeated.
 pub(crate) const ACCUSE_AGAIN: Permille = Permille(500);
 
 /// How long an accusation stands before all neighbours hear it.
 pub(crate) const ACCUSE_FLOOD: Permille = Permille(300);
 
-/// How long a member makes no accusations after it was reported down or was isolated.
+/// How long a node makes no accusations after it was reported down or was isolated. Its view of the
+/// others is old, so they get time to be heard.
 pub(crate) const HOLD: Permille = Permille(3_000);
 
-/// An order to forget a member is repeated once after this time.
+/// An order to forget a member is repeated once after this time, for members that have missed it.
 pub(crate) const ORDER_AGAIN: Permille = Permille(5_000);
 
 /// How long an accusation must stand to decide alone, because no voter agrees or objects.
 pub(crate) const UNOPPOSED: Permille = Permille(8_000);
 
-/// How long a helper is asked again after its last vouch.
+/// How long a member stays the preferred helper after its last vouch. It is asked about each silent
+/// subject meanwhile, because random helpers may not reach across the broken links.
 pub(crate) const BRIDGE: Permille = Permille(3_000);
 
-/// How long it is asked again if that first choice has failed.
+/// How long after its last vouch a helper is asked again if the preferred helper has failed.
 pub(crate) const HELPER_MEMORY: Permille = Permille(10_000);
 
 /// How long a route lasts without news. The member's next observer should still find it.
@@ -191,25 +217,29 @@ pub(crate) const ROUTE: Permille = Permille(60_000);
 /// Between two requests about one subject that a helper passes on along its route.
 pub(crate) const PASS_ON_SPACING: Permille = Permille(100);
 
-/// A member that needs a vouch so often, and for so long, gets news from its helper.
+/// A member that needs a vouch at least once in this time, and has done so for longer, depends on
+/// its helper. The helper then sends it news as well.
 pub(crate) const DETOUR: Permille = Permille(2_000);
 
 /// Between two unanswered probes of one subject on behalf of others.
 pub(crate) const RELAY_SPACING: Permille = Permille(10);
 
-/// Between two rounds of probes to members at random.
+/// Between two rounds of probes to random members, by which a node with silent neighbours finds out
+/// whether it is cut off itself.
 pub(crate) const PING_SPACING: Permille = Permille(300);
 
-/// Between two notices to one member, …
+/// Between two notices to one member. It limits the traffic that repeated claims can cause.
 pub(crate) const NOTICE_SPACING: Permille = Permille(500);
 
-/// … and between two answers to heartbeats of a member that is down.
+/// Between two notices that answer the heartbeats of a member that is listed as gone.
 pub(crate) const NOTICE_SPACING_BEATS: Permille = Permille(2_000);
 
-/// How long a member must have been a neighbour before its verdicts are believed.
+/// How long a member must have been a neighbour before its verdicts count as new. A newer neighbour
+/// may bring old verdicts from across a partition.
 pub(crate) const KNOWN_FOR: Permille = Permille(1_500);
 
-/// How long this node waits for more suspicions before it looks for members to take over.
+/// How long this node collects suspicions before it searches for members that have lost their
+/// observers. One search then covers all suspicions that arise together.
 pub(crate) const TAKEOVER_LOOK: Permille = Permille(50);
 
 /// How long new members are collected before they are announced together.
@@ -222,17 +252,18 @@ pub(crate) const ANSWER_SPACING: Permille = Permille(200);
 /// may come closer together on their way.
 pub(crate) const PAGES_SPACING: Permille = Permille(100);
 
-/// Between two hellos to a member that others know and this node has not met, and between two
-/// answers to its challenges.
+/// Between two hellos to a reported member that has not completed a handshake, and between two
+/// answers to a member's unexpected challenges.
 pub(crate) const HELLO_SPACING: Permille = Permille(100);
 
-/// The pause after a pull that brought news, for each entry of the answer that was known, …
+/// The pause after a pull that brought news, for each entry of the answer that was known already.
+/// It limits the traffic for useless entries.
 pub(crate) const PULL_PAUSE: Permille = Permille(1);
 
-/// … the same after a pull without news, before it doubles, …
+/// The pause for each known entry after a pull without news. It doubles with each such pull.
 pub(crate) const PULL_BACKOFF: Permille = Permille(10);
 
-/// … and the longest pause.
+/// The longest pause between two pulls, so that a lasting difference is still repaired.
 pub(crate) const PULL_PAUSE_MAX: Permille = Permille(8_000);
 
 /// Between two announcements of new members. While many join, each datagram then names many.
@@ -244,22 +275,23 @@ pub(crate) const SLOW_ANSWER_MAX: Permille = Permille(300);
 /// Between two answers to questions of one member.
 pub(crate) const REPORT_SPACING: Permille = Permille(5);
 
-/// Between two refutations.
+/// Between two refutations, so that no liar can make this node send them at network speed.
 pub(crate) const REFUTE_SPACING: Permille = Permille(100);
 
-/// Silence about this node after which it was probably restored from a memory snapshot.
+/// How long no member may hear this node before it begins a new session. It may have been restored
+/// from a memory snapshot, so that others take its datagrams for replays.
 pub(crate) const SNAPSHOT_RESTORE: Permille = Permille(10_000);
 
-/// Between two answers to a member that this node lacks its key.
+/// Between two messages that tell a member that this node lacks its key.
 pub(crate) const UNKNOWN_KEY: Permille = Permille(1_000);
 
-/// Between two questions whether a member has the newest key.
+/// Between two tests of whether a member has the newest key. Each failed test costs a datagram.
 pub(crate) const NEWEST_KEY: Permille = Permille(10_000);
 
-/// How long a node that leaves passes on what it hears.
+/// The longest announcement of a leave. The node passes on what it hears meanwhile.
 pub(crate) const LEAVE_RELAY: Permille = Permille(500);
 
-/// Between two announcements of a leave.
+/// Between two repetitions of a leave to the members that have not confirmed it.
 pub(crate) const LEAVE_AGAIN: Permille = Permille(100);
 
 /// How long beyond the silence timeout a proof of the majority counts.
@@ -269,7 +301,8 @@ pub(crate) const MAJORITY_LEASE: Permille = Permille(9_000);
 /// 12.25 s, this makes the promised 15 s.
 pub(crate) const HELPER_GAP_MAX: Permille = Permille(2_750);
 
-/// How long a node must see a majority until its table has all members.
+/// How long a node must hold a majority before it assumes that its table has all members, and that
+/// no partition is still being detected.
 pub(crate) const SETTLED: Permille = Permille(10_000);
 
 /// Between two lookups of the absent members, unless a node is catching up.
@@ -281,10 +314,12 @@ pub(crate) const CATCHING_UP: Permille = Permille(20_000);
 /// How long one source must keep reporting a member that does not answer, before it is believed.
 pub(crate) const SINGLE_SOURCE: Permille = Permille(20_000);
 
-/// How long a node that starts waits for members from before, once it has met one of them.
+/// How long a starting node waits for the members that it remembers, once it has completed a
+/// handshake with one of them. After that, it lists them as missing.
 pub(crate) const MISSED: Permille = Permille(3_000);
 
-/// A better reason that comes so soon after a verdict is no news of its own.
+/// A better reason for a verdict causes no event of its own if it comes this soon after the
+/// verdict.
 pub(crate) const SAME_NEWS: Permille = Permille(3_000);
 
 /// How long before an accusation of silence the host is asked whether it lives. A probe is usually

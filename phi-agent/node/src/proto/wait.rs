@@ -1,4 +1,9 @@
-//! What can delay a verdict, and by how much.
+//! Lists the rules that can delay a verdict, and by how much.
+//!
+//! When `db1` dies, `web1` normally calls it down after 3.25 s. But many rules add time to protect
+//! a healthy member, as after a stall or during a join storm. Each such rule returns a [`Wait`]
+//! with its [`WaitReason`]. So the longest delay can be read from one list, and the log can say
+//! which rule a late verdict is waiting for.
 
 use std::time::Duration;
 
@@ -93,10 +98,11 @@ reasons! {
         /// The observer has only begun to watch the member, and waits for P − η and three round
         /// trips. If several observers are lost in turn, each successor begins again.
         NewObserver = "new-observer",
-        /// The two have only just met, or not yet. P begins with the handshake, or with the watch.
+        /// The handshake of the two is recent, or not complete yet. P begins with the handshake, or
+        /// when the observer began to watch the member.
         Handshake = "handshake",
-        /// They have not met, and in a large cluster the member may have no address left for the
-        /// observer. P begins 5 s later.
+        /// The two have not completed a handshake, and in a large cluster the member may have used
+        /// up its limit of new addresses. P begins 5 s later.
         FreeAddress = "free-address",
         /// The member is a seed that may be busy with joins. P begins 0.5 s for each member after
         /// the observer's start, and at most 60 η after it.
@@ -109,7 +115,8 @@ reasons! {
         Refusal = "refusal",
         /// The member does not answer, although it may be heard: P + 1.2 η after its last answer.
         Deafness = "deafness",
-        /// The same for a member that is behind. It gains three times its backlog, at most 60 η.
+        /// The member does not answer, and is behind with its datagrams. It gains three times its
+        /// backlog, at most 60 η.
         Backlog = "backlog",
         /// The time is over, but fewer than four probes are unanswered. Each takes 0.2 to 1 η, or
         /// half the backlog of a member that is heard.
