@@ -9,7 +9,7 @@
 
 use std::time::Duration;
 
-use super::leave_token::is_own_word;
+use super::leave_token::has_valid_leave_token;
 use super::state::Liveness;
 use crate::wire::{Cause, LeaveToken, Presence, Span, WireState};
 
@@ -50,7 +50,9 @@ impl Absent {
     /// `Left` or `Parted`.
     pub(crate) fn on_disk(saved: &Presence) -> Self {
         match saved.wire_state {
-            WireState::Left { .. } if is_own_word(saved.wire_state, saved.session) => Self::Left,
+            WireState::Left { .. } if has_valid_leave_token(saved.wire_state, saved.session) => {
+                Self::Left
+            }
             WireState::Left { .. } => Self::Parted,
             WireState::Down if saved.has_expired => Self::Expired,
             WireState::Alive | WireState::Away { .. } | WireState::Down => Self::Remembered,

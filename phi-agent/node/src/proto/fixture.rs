@@ -62,7 +62,11 @@ pub(super) fn layers_with_met(count: u16, met: usize) -> (Membership, Transport)
 /// Records a completed handshake with `id`.
 pub(super) fn meet(id: NodeId, members: &mut Membership) {
     let (shown, expected) = (SessionToken::default(), SessionToken::default());
-    members.meet(id, SessionTokens { shown, expected, version: wire::Version::NEWEST }, NOW);
+    members.record_handshake(
+        id,
+        SessionTokens { shown, expected, version: wire::Version::NEWEST },
+        NOW,
+    );
 }
 
 /// Takes all outputs. Returns the messages and the events.

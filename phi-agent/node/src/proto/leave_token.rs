@@ -29,7 +29,7 @@ pub(crate) fn hashed(LeaveToken(bytes): LeaveToken) -> LeaveToken {
 
 /// Returns whether `wire_state` has the leave token that it needs, which only the process with this
 /// `session` can have revealed. *Alive* and *down* need none, because other members find those out.
-pub(crate) fn is_own_word(wire_state: WireState, session: SessionId) -> bool {
+pub(crate) fn has_valid_leave_token(wire_state: WireState, session: SessionId) -> bool {
     match wire_state {
         WireState::Alive | WireState::Down => true,
         WireState::Left { leave_token } => session_of(leave_token) == session,
@@ -69,9 +69,9 @@ mod tests {
         let (leave_token, left) = (LeaveToken([7; 16]), Span::default());
         let session = session_of(leave_token);
         let away = hashed(leave_token);
-        assert!(is_own_word(WireState::Left { leave_token }, session));
-        assert!(is_own_word(WireState::Away { left, leave_token: away }, session));
-        assert!(!is_own_word(WireState::Left { leave_token: away }, session));
-        assert!(!is_own_word(WireState::Left { leave_token }, SessionId::from_bits(7)));
+        assert!(has_valid_leave_token(WireState::Left { leave_token }, session));
+        assert!(has_valid_leave_token(WireState::Away { left, leave_token: away }, session));
+        assert!(!has_valid_leave_token(WireState::Left { leave_token: away }, session));
+        assert!(!has_valid_leave_token(WireState::Left { leave_token }, SessionId::from_bits(7)));
     }
 }

@@ -163,7 +163,7 @@ pub(crate) use watch::Gauge;
 pub(crate) use watch::Watch;
 pub(crate) use witnesses::reach;
 pub(crate) use witnesses::results::{CheckResults, is_uncheckable};
-pub(crate) use witnesses::{LAST_WORDS, recheck_spacing};
+pub(crate) use witnesses::{LATE_DATAGRAMS_WINDOW, recheck_spacing};
 
 /// The part of [`crate::internal`] that is defined here.
 pub(crate) mod internal {

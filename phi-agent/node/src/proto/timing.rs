@@ -69,27 +69,27 @@ pub(crate) const DOUBT_AFTER_SIGN: Permille = Permille(600);
 /// it.
 ///
 /// If shorter: `traffic-32` is 1,694 B/s. If longer: `deaf-32` takes 13 s.
-pub(crate) const HEARD_MAX: Permille = Permille(3_200);
+pub(crate) const ECHO_AGE_MAX: Permille = Permille(3_200);
 
 /// How much longer than the silence timeout a subject may seem deaf before it is accused.
 ///
 /// If shorter: in `deaf-32` and `pause-2600ms`, healthy members are reported.
-pub(crate) const DEAF_EXTRA: Permille = Permille(1_200);
+pub(crate) const DEAFNESS_MARGIN: Permille = Permille(1_200);
 
 /// After a stall, the silence timeout is at least this margin plus 1.5 times the stall.
 ///
 /// If shorter: `starved-3` has 14 runs with a false down instead of 8.
-pub(crate) const STALL_EXTRA: Permille = Permille(1_200);
+pub(crate) const STALL_MARGIN: Permille = Permille(1_200);
 
 /// How late a wake-up must be to count as a stall.
 ///
 /// If longer: `starved-3` has 24 runs with a false down instead of 8.
-pub(crate) const STALL: Permille = Permille(50);
+pub(crate) const STALL_MIN: Permille = Permille(50);
 
 /// How late a wake-up must be before the lost time is deducted from the silence of all members.
 ///
 /// If longer: `starved-3` has 19 runs with a false down instead of 8.
-pub(crate) const CREDIT: Permille = Permille(500);
+pub(crate) const CREDITED_STALL_MIN: Permille = Permille(500);
 
 /// How long a stall is remembered, and extends the silence timeout.
 ///
@@ -99,13 +99,13 @@ pub(crate) const STALL_MEMORY: Permille = Permille(60_000);
 /// How long an accusation counts if it is not repeated.
 ///
 /// If shorter: `partition-32` takes 5.3 s.
-pub(crate) const CLAIM: Permille = Permille(2_000);
+pub(crate) const ACCUSATION_LIFETIME: Permille = Permille(2_000);
 
 /// How long a silence must last for a verdict if there is only one voter, which may be cut off
 /// itself.
 ///
 /// If longer: `host-death-2` takes 19 s.
-pub(crate) const SOLE_VOTER: Permille = Permille(5_000);
+pub(crate) const SOLE_VOTER_WAIT: Permille = Permille(5_000);
 
 /// A neighbour that is silent for longer counts as a sign that this node is cut off, or that their
 /// link is broken.
@@ -116,22 +116,22 @@ pub(crate) const ISOLATED_SILENCE: Permille = Permille(1_500);
 /// How long a member may take to answer a notice, at least.
 ///
 /// If longer: `partition-32` takes 7.7 s.
-pub(crate) const CHALLENGE: Permille = Permille(500);
+pub(crate) const NOTICE_ANSWER_WAIT: Permille = Permille(500);
 
 /// A member that was silent for this long may have been cut off, so its view of others may be old.
 ///
 /// If shorter: `kill-32` takes 0.65 s.
-pub(crate) const AWAY: Permille = Permille(2_000);
+pub(crate) const STALE_VIEW_SILENCE: Permille = Permille(2_000);
 
 /// How long a member that is back gets news directly, and has no vote because its view is old.
 ///
 /// If longer: `host-death-32-loss-40` takes 4.2 s.
-pub(crate) const RETURNED: Permille = Permille(3_000);
+pub(crate) const RETURN_PERIOD: Permille = Permille(3_000);
 
 /// How long a rumor is piggybacked on other messages.
 ///
 /// If shorter: `host-death-32-loss-40` takes 4.1 s, and up to 8.5 s.
-pub(crate) const RUMOR_AGE: Permille = Permille(3_000);
+pub(crate) const RUMOR_LIFETIME: Permille = Permille(3_000);
 
 // Not needed by any row.
 
@@ -148,19 +148,19 @@ pub(crate) const DOUBT_MAX: Permille = Permille(2_000);
 
 /// A new neighbour whose first sign takes this long may have been cut off, so its view of others
 /// may be old.
-pub(crate) const NEVER_HEARD: Permille = Permille(1_000);
+pub(crate) const STALE_VIEW_FIRST_SIGN: Permille = Permille(1_000);
 
 /// How long a new neighbour may take to give its first sign before it is probed. It gets a
 /// heartbeat at once, and should answer that.
-pub(crate) const FIRST_SIGN: Permille = Permille(50);
+pub(crate) const FIRST_SIGN_WAIT: Permille = Permille(50);
 
 /// How much older the signs of one direction of a link must be than those of the other, before that
 /// direction counts as broken. On a healthy link, the two ends send at different times, which makes
 /// a difference of one interval. An echo waits for the next heartbeat, which makes another one.
-pub(crate) const ONE_SIDED: Permille = Permille(2_000);
+pub(crate) const ONE_WAY_GAP_MIN: Permille = Permille(2_000);
 
 /// How long a link must seem broken in one direction before that is reported.
-pub(crate) const FAULT_LASTS: Permille = Permille(1_000);
+pub(crate) const LINK_FAULT_WAIT: Permille = Permille(1_000);
 
 /// How long φ may hold back an accusation. A detector that learnt from an outage could wait too
 /// long.
@@ -168,7 +168,7 @@ pub(crate) const PHI_WAIT: Permille = Permille(5_000);
 
 /// How much stalls and lapses may add to the silence timeout. It limits what a member can gain by
 /// declaring stalls.
-pub(crate) const STRETCH_MAX: Permille = Permille(6_000);
+pub(crate) const TIMEOUT_EXTENSION_MAX: Permille = Permille(6_000);
 
 /// How long a lapse is remembered. A member that has had two in this time is expected to have more.
 pub(crate) const LAPSE_MEMORY: Permille = Permille(3_600_000);
@@ -187,24 +187,24 @@ pub(crate) const BACKLOG_MAX: Permille = Permille(20_000);
 pub(crate) const JOIN_STORM_MAX: Permille = Permille(60_000);
 
 /// Between two repetitions of an accusation, which expires unless it is repeated.
-pub(crate) const ACCUSE_AGAIN: Permille = Permille(500);
+pub(crate) const ACCUSATION_SPACING: Permille = Permille(500);
 
 /// How long an accusation stands before all neighbours hear it.
-pub(crate) const ACCUSE_FLOOD: Permille = Permille(300);
+pub(crate) const ACCUSATION_FLOOD_DELAY: Permille = Permille(300);
 
 /// How long a node makes no accusations after it was reported down or was isolated. Its view of the
 /// others is old, so they get time to be heard.
-pub(crate) const HOLD: Permille = Permille(3_000);
+pub(crate) const ACCUSATION_HOLD: Permille = Permille(3_000);
 
 /// An order to forget a member is repeated once after this time, for members that have missed it.
-pub(crate) const ORDER_AGAIN: Permille = Permille(5_000);
+pub(crate) const FORGET_REPEAT_DELAY: Permille = Permille(5_000);
 
 /// How long an accusation must stand to decide alone, because no voter agrees or objects.
-pub(crate) const UNOPPOSED: Permille = Permille(8_000);
+pub(crate) const UNOPPOSED_WAIT: Permille = Permille(8_000);
 
 /// How long a member stays the preferred helper after its last vouch. It is asked about each silent
 /// subject meanwhile, because random helpers may not reach across the broken links.
-pub(crate) const BRIDGE: Permille = Permille(3_000);
+pub(crate) const PREFERRED_HELPER_LIFETIME: Permille = Permille(3_000);
 
 /// How long after its last vouch a helper is asked again if the preferred helper has failed.
 pub(crate) const HELPER_MEMORY: Permille = Permille(10_000);
@@ -212,14 +212,14 @@ pub(crate) const HELPER_MEMORY: Permille = Permille(10_000);
 /// How long a route lasts without news. The member's next observer should still find it.
 ///
 /// If 10 η: in a tree of 17 members, a new observer reports a healthy member down.
-pub(crate) const ROUTE: Permille = Permille(60_000);
+pub(crate) const ROUTE_LIFETIME: Permille = Permille(60_000);
 
 /// Between two requests about one subject that a helper passes on along its route.
 pub(crate) const PASS_ON_SPACING: Permille = Permille(100);
 
 /// A member that needs a vouch at least once in this time, and has done so for longer, depends on
 /// its helper. The helper then sends it news as well.
-pub(crate) const DETOUR: Permille = Permille(2_000);
+pub(crate) const DEPENDANT_WINDOW: Permille = Permille(2_000);
 
 /// Between two unanswered probes of one subject on behalf of others.
 pub(crate) const RELAY_SPACING: Permille = Permille(10);
@@ -236,14 +236,14 @@ pub(crate) const NOTICE_SPACING_BEATS: Permille = Permille(2_000);
 
 /// How long a member must have been a neighbour before its verdicts count as new. A newer neighbour
 /// may bring old verdicts from across a partition.
-pub(crate) const KNOWN_FOR: Permille = Permille(1_500);
+pub(crate) const TRUSTED_NEIGHBOUR_AGE: Permille = Permille(1_500);
 
 /// How long this node collects suspicions before it searches for members that have lost their
 /// observers. One search then covers all suspicions that arise together.
-pub(crate) const TAKEOVER_LOOK: Permille = Permille(50);
+pub(crate) const TAKEOVER_DELAY: Permille = Permille(50);
 
 /// How long new members are collected before they are announced together.
-pub(crate) const COLLECT: Permille = Permille(10);
+pub(crate) const ANNOUNCE_DELAY: Permille = Permille(10);
 
 /// Between two vouches for one subject, and between two pulls from one member.
 pub(crate) const ANSWER_SPACING: Permille = Permille(200);
@@ -280,19 +280,19 @@ pub(crate) const REFUTE_SPACING: Permille = Permille(100);
 
 /// How long no member may hear this node before it begins a new session. It may have been restored
 /// from a memory snapshot, so that others take its datagrams for replays.
-pub(crate) const SNAPSHOT_RESTORE: Permille = Permille(10_000);
+pub(crate) const NEW_SESSION_WAIT: Permille = Permille(10_000);
 
 /// Between two messages that tell a member that this node lacks its key.
-pub(crate) const UNKNOWN_KEY: Permille = Permille(1_000);
+pub(crate) const UNKNOWN_KEY_SPACING: Permille = Permille(1_000);
 
 /// Between two tests of whether a member has the newest key. Each failed test costs a datagram.
-pub(crate) const NEWEST_KEY: Permille = Permille(10_000);
+pub(crate) const NEWEST_KEY_SPACING: Permille = Permille(10_000);
 
 /// The longest announcement of a leave. The node passes on what it hears meanwhile.
-pub(crate) const LEAVE_RELAY: Permille = Permille(500);
+pub(crate) const LEAVE_ANNOUNCEMENT_MAX: Permille = Permille(500);
 
 /// Between two repetitions of a leave to the members that have not confirmed it.
-pub(crate) const LEAVE_AGAIN: Permille = Permille(100);
+pub(crate) const LEAVE_SPACING: Permille = Permille(100);
 
 /// How long beyond the silence timeout a proof of the majority counts.
 pub(crate) const MAJORITY_LEASE: Permille = Permille(9_000);
@@ -303,29 +303,29 @@ pub(crate) const HELPER_GAP_MAX: Permille = Permille(2_750);
 
 /// How long a node must hold a majority before it assumes that its table has all members, and that
 /// no partition is still being detected.
-pub(crate) const SETTLED: Permille = Permille(10_000);
+pub(crate) const SETTLING_PERIOD: Permille = Permille(10_000);
 
 /// Between two lookups of the absent members, unless a node is catching up.
 pub(crate) const LOOKUP_SPACING: Permille = Permille(8_000);
 
 /// How long a node without a settled majority asks in each beat, after its counts last changed.
-pub(crate) const CATCHING_UP: Permille = Permille(20_000);
+pub(crate) const CATCH_UP_PERIOD: Permille = Permille(20_000);
 
 /// How long one source must keep reporting a member that does not answer, before it is believed.
-pub(crate) const SINGLE_SOURCE: Permille = Permille(20_000);
+pub(crate) const SINGLE_SOURCE_WAIT: Permille = Permille(20_000);
 
 /// How long a starting node waits for the members that it remembers, once it has completed a
 /// handshake with one of them. After that, it lists them as missing.
-pub(crate) const MISSED: Permille = Permille(3_000);
+pub(crate) const REMEMBERED_WAIT: Permille = Permille(3_000);
 
 /// A better reason for a verdict causes no event of its own if it comes this soon after the
 /// verdict.
-pub(crate) const SAME_NEWS: Permille = Permille(3_000);
+pub(crate) const REASON_EVENT_DELAY_MIN: Permille = Permille(3_000);
 
 /// How long before an accusation of silence the host is asked whether it lives. A probe is usually
 /// sent in that time, so no timer is needed. If probes have become rare, the check starts with the
 /// accusation instead.
-pub(crate) const HOST_CHECK: Permille = Permille(300);
+pub(crate) const HOST_CHECK_LEAD: Permille = Permille(300);
 
 /// The time for the objection of one member to reach the others, before more of them object.
 pub(crate) const OBJECTION_STEP: Permille = Permille(50);

@@ -6,7 +6,7 @@ use phi_core::Timestamp;
 
 use super::delay::Delay;
 use super::freshness::Freshness;
-use crate::proto::{Ending, LAST_WORDS, Member, Node};
+use crate::proto::{Ending, LATE_DATAGRAMS_WINDOW, Member, Node};
 
 /// Returns the rule that keeps the services of `member` from counting as failed, if any does.
 pub(crate) fn delay_of_record(member: &Member, node: &Node, now: Timestamp) -> Option<Delay> {
@@ -32,7 +32,7 @@ pub(crate) fn failures_count_from(node: &Node) -> Timestamp {
 /// A firewall that rejects datagrams looks like the end of a process. Returns how long the
 /// witnesses may still need to hear `member`. They ignore its last words after a verdict.
 pub(crate) fn unsettled_for(member: &Member, now: Timestamp) -> Duration {
-    (LAST_WORDS + 2 * member.interval.get()).saturating_sub(member.lasted(now))
+    (LATE_DATAGRAMS_WINDOW + 2 * member.interval.get()).saturating_sub(member.lasted(now))
 }
 
 /// Returns whether a member that is listed as up may have gone while `node` was cut off.

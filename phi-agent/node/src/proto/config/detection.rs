@@ -320,7 +320,7 @@ impl Detection {
 
     /// Returns the most that stalls and lapses can stretch the patience to.
     pub(crate) fn longest_patience(&self, interval: Interval) -> Duration {
-        self.patience(interval).saturating_add(timing::STRETCH_MAX.of(interval.get()))
+        self.patience(interval).saturating_add(timing::TIMEOUT_EXTENSION_MAX.of(interval.get()))
     }
 
     #[expect(clippy::expect_used, reason = "both are above 0 and below 10⁶")]

@@ -146,7 +146,7 @@ impl Context {
     /// Records that this node is cut off since its start: it looks for members, but has not
     /// completed any handshake.
     pub(crate) fn stand_alone(&mut self) {
-        if self.health.stand(Standing::CutOff, self.started, self.after(timing::HOLD)) {
+        if self.health.stand(Standing::CutOff, self.started, self.after(timing::ACCUSATION_HOLD)) {
             let event = self.event(Change::Standing(Standing::CutOff));
             self.outbox.tell(Event { before: self.since(self.started), ..event });
         }

@@ -103,5 +103,5 @@ impl From<Extension> for WaitReason {
 
 /// Returns a silence that outlasts another such `stall`, with a margin.
 pub(crate) fn outlasting(stall: Duration, interval: Duration) -> Duration {
-    timing::STALL_EXTRA.of(interval).saturating_add(stall.saturating_mul(3) / 2)
+    timing::STALL_MARGIN.of(interval).saturating_add(stall.saturating_mul(3) / 2)
 }

@@ -55,13 +55,13 @@ pub(crate) fn accuse(
     // the accusation names the silence, which says more.
     let grounds = if is_silent && grounds == Grounds::Deaf { Grounds::Silent } else { grounds };
     let grounds = if is_frozen && grounds == Grounds::Silent { Grounds::Frozen } else { grounds };
-    let flood_at = accusing.since() + timing::ACCUSE_FLOOD.of(net.cx.me.interval());
+    let flood_at = accusing.since() + timing::ACCUSATION_FLOOD_DELAY.of(net.cx.me.interval());
     let accusation = Accusation { subject: id, incarnation, round, grounds };
-    if accusing.take_due_send(net.cx.after(timing::ACCUSE_AGAIN), now) {
+    if accusing.take_due_send(net.cx.after(timing::ACCUSATION_SPACING), now) {
         if is_new {
             log!(debug, name = %member.name, %incarnation, ?grounds, "Accusing a member");
         }
-        member.votes_mut().accuse(own, &accusation, net.cx.after(timing::CLAIM), now);
+        member.votes_mut().accuse(own, &accusation, net.cx.after(timing::ACCUSATION_LIFETIME), now);
         for concerned in concerned(id, members, &net.cx) {
             messages::send_rumor(concerned, Rumor::Accusation(accusation), members, net);
         }
@@ -169,7 +169,7 @@ pub(crate) fn on_accusation(
     // The accuser repeats it at its own pace, so a slow accuser's claim must last longer.
     let promised = members.get(accuser).map(|member| member.interval.get());
     let interval = net.cx.me.interval().max(promised.unwrap_or_default());
-    let until = from.arrived + timing::CLAIM.of(interval);
+    let until = from.arrived + timing::ACCUSATION_LIFETIME.of(interval);
     let mut member = members.get_mut(subject).ok_or(DropReason::Unknown)?;
     if member.votes_mut().accuse(accuser, accusation, until, net.cx.now) {
         let (name, by) = (members.name(subject), members.name(accuser));
@@ -193,7 +193,7 @@ fn is_unmet_and_silent(
     let is_later =
         members.last_incarnation(subject).is_none_or(|last| last.start < incarnation.start);
     let then = net.cx.now - verdict::HANDSHAKE_WAIT;
-    let reported_addr = members.sources().place(subject, from.id, then);
+    let reported_addr = members.sources().addr_reported_since(subject, from.id, then);
     let is_silent = reported_addr.is_some_and(|addr| net.contacts().is_silent(addr));
     !members.is_present(subject) && is_later && is_silent
 }

@@ -94,7 +94,7 @@ fn begin(id: NodeId, members: &mut Membership, net: &mut Transport) {
     if net.cx.me.is_running() {
         heartbeat::send(id, members, net);
     }
-    net.cx.timers.set(Timer::Judge(id), net.cx.after(timing::FIRST_SIGN));
+    net.cx.timers.set(Timer::Judge(id), net.cx.after(timing::FIRST_SIGN_WAIT));
 }
 
 /// Returns when in each beat a new neighbour gets its heartbeat.
@@ -121,7 +121,7 @@ fn end(id: NodeId, members: &mut Membership, cx: &mut Context) {
 pub(crate) fn plan_takeover(cx: &mut Context) {
     // One search covers all suspicions that arise together.
     if !cx.timers.contains(Timer::Takeover) {
-        cx.timers.set(Timer::Takeover, cx.after(timing::TAKEOVER_LOOK));
+        cx.timers.set(Timer::Takeover, cx.after(timing::TAKEOVER_DELAY));
     }
 }
 
@@ -162,7 +162,7 @@ mod tests {
         review(&mut members, &mut net);
         let far = (1..=20).map(id).find(|id| members.watch(*id).is_none()).unwrap();
         begin(far, &mut members, &mut net);
-        members.watch_mut(far).unwrap().duty.take_over(net.cx.after(timing::HOLD));
+        members.watch_mut(far).unwrap().duty.take_over(net.cx.after(timing::ACCUSATION_HOLD));
         for state in [State::down(FIRST), State::up(Incarnation { refutation: 1, ..FIRST })] {
             members.apply(far, state, None, &mut net);
             review(&mut members, &mut net);

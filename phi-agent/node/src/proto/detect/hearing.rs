@@ -303,7 +303,7 @@ fn pass_on(subject: NodeId, asker: NodeId, is_first: bool, table: &Table, net: &
         Some(via) => Some(via)
             .filter(is_other)
             .filter(|_| net.may(Limit::PassOn, subject, timing::PASS_ON_SPACING)),
-        None => net.bridge(table).filter(is_other).filter(|_| is_first),
+        None => net.preferred_helper(table).filter(is_other).filter(|_| is_first),
     };
     if let Some(helper) = helper {
         messages::send_relay(helper, subject, table, net);

@@ -62,6 +62,6 @@ pub(crate) fn send(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let is_first = heartbeat.hello;
     messages::send(id, Message::Heartbeat(heartbeat), members, net);
     if is_first {
-        lookup::tell_newest(id, members, net); // it may have missed that in a partition
+        lookup::send_newest_tombstones(id, members, net); // it may have missed that in a partition
     }
 }

@@ -151,7 +151,7 @@ pub(crate) fn probe_next_down_member(members: &mut Membership, net: &mut Transpo
     if source.is_some_and(|source| members.at(source) == Some(id))
         && let Some(mut member) = members.get_mut(id)
     {
-        cause::note_asked(&mut member, &mut net.cx);
+        cause::record_probe_while_down(&mut member, &mut net.cx);
     }
     messages::send_search(id, members, net);
     let spacing = search_spacing(members, &net.cx);

@@ -71,7 +71,7 @@ pub(crate) fn pass_back(
 /// Makes `helper` the preferred helper, because news needs a way across the broken links too. An
 /// existing preferred helper stays, because one that has vouched for a neighbour is worth more.
 fn prefer_helper_if_none(helper: NodeId, table: &Table, net: &mut Transport) {
-    if net.bridge(table).is_none() {
+    if net.preferred_helper(table).is_none() {
         net.detours.on_vouch(helper, net.cx.now);
     }
 }

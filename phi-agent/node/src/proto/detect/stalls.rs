@@ -18,7 +18,7 @@ use crate::proto::timing;
 /// Records how late this node handles something that was due at `due`.
 pub(crate) fn note_lateness(due: Timestamp, cx: &mut Context) {
     let late = cx.since(due);
-    if late >= timing::STALL.of(cx.me.interval()) {
+    if late >= timing::STALL_MIN.of(cx.me.interval()) {
         let memory = timing::STALL_MEMORY.of(cx.me.interval());
         cx.health.record_stall(late, cx.now, cx.now - memory);
     }
@@ -63,7 +63,7 @@ pub(crate) fn credit_stall(members: &mut Membership, cx: &mut Context) {
 /// Returns for how long this process did not run, if its next timer is over half an interval late.
 fn own_stall(cx: &Context) -> Option<Duration> {
     let late = cx.since(cx.timers.next()?);
-    (late > timing::CREDIT.of(cx.me.interval())).then_some(late)
+    (late > timing::CREDITED_STALL_MIN.of(cx.me.interval())).then_some(late)
 }
 
 /// Returns whether the others may have declared this node down during a stall.

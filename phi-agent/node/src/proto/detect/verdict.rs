@@ -44,7 +44,7 @@ pub(super) const HANDSHAKE_WAIT: Duration = Duration::from_secs(10);
 pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) {
     check_if_lapsed(id, members, net);
     if members.get(id).is_some_and(Member::is_said_to_be_down) {
-        net.cx.timers.set(Timer::Count(id), net.cx.after(timing::CHALLENGE));
+        net.cx.timers.set(Timer::Count(id), net.cx.after(timing::NOTICE_ANSWER_WAIT));
     } else {
         count(id, members, net);
     }
@@ -109,7 +109,7 @@ pub(crate) fn count(id: NodeId, members: &mut Membership, net: &mut Transport) {
 /// Returns the verdict about `member`. `own` is this node's accusation.
 fn verdict(member: &Member, own: Option<Accusing>, table: &Table, cx: &Context) -> VoteResult {
     // Voters that neither accuse nor vouch are behind broken links, or do not know the process.
-    let then = cx.now - HANDSHAKE_WAIT.max(timing::UNOPPOSED.of(cx.me.interval()));
+    let then = cx.now - HANDSHAKE_WAIT.max(timing::UNOPPOSED_WAIT.of(cx.me.interval()));
     // A member that seems deaf may be healthy, and this node mute. So this node decides alone about
     // deafness only if the member has also been silent for the whole wait, or if its address rests
     // on only one report.
@@ -136,7 +136,7 @@ fn sole_voter_wait(member: &Member, cx: &Context) -> Duration {
     if !cx.has(Safeguard::SoleElectorWaits) {
         return Duration::ZERO;
     }
-    let wait = timing::SOLE_VOTER.of(member.interval.get());
+    let wait = timing::SOLE_VOTER_WAIT.of(member.interval.get());
     wait.saturating_sub(cx.me.config().detection.patience(member.interval))
 }
 

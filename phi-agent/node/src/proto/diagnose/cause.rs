@@ -30,7 +30,7 @@ const REFUSAL_SPACING: Duration = Duration::from_millis(800);
 
 /// Records one more probe of a member that is down. If its host refuses none of several probes, and
 /// does not answer the host check either, the host no longer counts as running.
-pub(crate) fn note_asked(member: &mut MemberMut<'_>, cx: &mut Context) {
+pub(crate) fn record_probe_while_down(member: &mut MemberMut<'_>, cx: &mut Context) {
     if !timing::may_again(member.refusable_from_mut(), REFUSAL_SPACING, cx.now) {
         return;
     }
@@ -70,7 +70,7 @@ pub(super) const fn rests_on_refusals(cause: &Cause) -> bool {
 /// Emits an event because more is known about the host of a member that is down. Right after the
 /// verdict, that needs no event of its own.
 fn emit_reason(member: &Member, cx: &mut Context) {
-    let is_late = member.lasted(cx.now) >= timing::SAME_NEWS.of(cx.me.interval());
+    let is_late = member.lasted(cx.now) >= timing::REASON_EVENT_DELAY_MIN.of(cx.me.interval());
     // The verdict that a member is not back in time said nothing about its host, so this is news.
     let is_return = member.cause.as_ref().is_some_and(|cause| cause.reason == Reason::DidNotReturn);
     if (is_late || is_return) && member.state.liveness == Liveness::Down {

@@ -31,7 +31,7 @@ impl Node {
         };
         let linked = |id| self.members.get(id).filter(|member| member.is_established());
         let mut pairs = Vec::new();
-        for member in self.members.met() {
+        for member in self.members.established() {
             let named = names(member).iter().copied().filter_map(linked);
             pairs.extend(named.filter(|to| self.members.is_up(to.id)).map(|to| (member, to)));
         }

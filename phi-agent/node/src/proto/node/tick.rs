@@ -93,7 +93,7 @@ impl Node {
         sealing::try_newest(sessions, members, net);
         learn::on_beat(members, net);
         memory::review(members, net);
-        memory::miss(members, net);
+        memory::admit_missing(members, net);
         search::on_beat(members, net);
         // The spares get what is left of the last beat's questions, so they come first.
         majority::probe_spares(members, net);

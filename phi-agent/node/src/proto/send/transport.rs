@@ -166,9 +166,10 @@ impl Transport {
 
     /// Returns the preferred helper: the member that reaches the neighbours which this node cannot
     /// reach. There is none while all links work. [`Detours`] has the exact rule.
-    pub(crate) fn bridge(&self, table: &Table) -> Option<NodeId> {
-        let bridge = self.detours.bridge(table, self.cx.me.interval(), self.cx.now);
-        bridge.filter(|_| self.cx.has(Safeguard::RandomHelpers))
+    pub(crate) fn preferred_helper(&self, table: &Table) -> Option<NodeId> {
+        let preferred_helper =
+            self.detours.preferred_helper(table, self.cx.me.interval(), self.cx.now);
+        preferred_helper.filter(|_| self.cx.has(Safeguard::RandomHelpers))
     }
 
     /// Records that `via` has brought news of `subject`.
@@ -255,7 +256,7 @@ impl Transport {
     /// then on other messages for a while.
     pub(crate) fn spread(&mut self, rumor: Rumor, source: Option<NodeId>) {
         // A member that has missed the rumor until then gets it by comparing tables.
-        let until = self.cx.after(timing::RUMOR_AGE);
+        let until = self.cx.after(timing::RUMOR_LIFETIME);
         self.gossip.tell(News { rumor, sources: source.into_iter().collect() }, until);
     }
 
@@ -264,7 +265,7 @@ impl Transport {
         if let Some(earliest) = self.gossip.announce(id, source) {
             // The wait is random, so that two neighbours that learn of a new member at the same
             // time need not both tell each other.
-            let wait = self.cx.rng.part_of(timing::COLLECT.of(self.cx.me.interval()) * 2);
+            let wait = self.cx.rng.part_of(timing::ANNOUNCE_DELAY.of(self.cx.me.interval()) * 2);
             self.cx.timers.set(Timer::Collect, earliest.max(self.cx.now) + wait);
         }
     }
@@ -280,7 +281,7 @@ impl Transport {
     /// time to be heard before it accuses any.
     pub(crate) fn stand(&mut self, standing: Standing) {
         let was_cut_off = self.cx.health.standing().0 == Standing::CutOff;
-        if self.cx.health.stand(standing, self.cx.now, self.cx.after(timing::HOLD)) {
+        if self.cx.health.stand(standing, self.cx.now, self.cx.after(timing::ACCUSATION_HOLD)) {
             if was_cut_off {
                 self.join.on_reconnected(self.cx.now);
                 self.pulls = Pulls::default(); // its pauses have grown with each lost pull

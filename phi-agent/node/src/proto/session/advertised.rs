@@ -126,7 +126,7 @@ impl Poll {
         // A member that has not tried yet may be the one beyond the NAT.
         let has_tried =
             |member: &Member| self.tried_by.get(&member.id) >= Some(&FAILED_TRIES_PER_MEMBER);
-        let have_all_tried = table.met().all(has_tried);
+        let have_all_tried = table.established().all(has_tried);
         if self.tries < FAILED_TRIES_MIN || self.tried_by.is_empty() || !have_all_tried {
             self.failed_in = None;
             return false;
@@ -143,7 +143,8 @@ impl Poll {
             usize::from(net.cx.me.beat().is_multiple_of(BEATS_BETWEEN_SLOW_QUESTIONS))
         };
         let reading = records.read(table, &net.cx);
-        let able = || table.met().map(|member| member.id).filter(|id| reading.has_record(*id));
+        let able =
+            || table.established().map(|member| member.id).filter(|id| reading.has_record(*id));
         let is_later = |id: &NodeId| Some(*id) > self.last;
         let in_turn = able().filter(is_later).chain(able().filter(|id| !is_later(id)));
         for id in in_turn.take(count).collect::<Vec<_>>() {
@@ -173,7 +174,7 @@ impl AddressTests {
             return Some(PathNote::Reached);
         }
         let has_room = test.is_some() || self.0.len() < TESTS_MAX;
-        if !has_room || !net.may(Limit::AddressTest, member.id, timing::CHALLENGE) {
+        if !has_room || !net.may(Limit::AddressTest, member.id, timing::NOTICE_ANSWER_WAIT) {
             return None;
         }
         let until = net.cx.now + TEST_LIFETIME;

@@ -91,7 +91,7 @@ pub(crate) fn on_denied(
     net: &mut Transport,
 ) {
     // A liar could name any number of addresses where it denies.
-    let is_trusted = members.is_established_at(by) || net.contacts().is_named_by_user(by);
+    let is_trusted = members.is_established_at(by) || net.contacts().is_seed_or_remembered(by);
     // A member that has chosen the other process never completes a handshake with this one. So it
     // is enough that the member is in the table.
     let is_known = members.all_at(by).any(Member::is_present);

@@ -150,12 +150,13 @@ pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net:
         return;
     }
     let newest = net.cx.outbox.sealer().ring().sealing();
-    let due = members.met().filter(|member| member.seals.lacks(newest)).map(|member| member.id);
+    let due =
+        members.established().filter(|member| member.seals.lacks(newest)).map(|member| member.id);
     let mut due: Vec<NodeId> = due.collect();
     let differ = members.iter().any(|member| member.seals.lacks(newest));
     sessions.keys_may_differ = differ;
     for id in net.cx.rng.draw(&mut due, KEY_TESTS_PER_BEAT) {
-        if !net.may(Limit::NewestKey, id, timing::NEWEST_KEY) {
+        if !net.may(Limit::NewestKey, id, timing::NEWEST_KEY_SPACING) {
             continue;
         }
         if let Some(mut member) = members.get_mut(id) {
@@ -171,7 +172,7 @@ pub(crate) fn try_newest(sessions: &mut Sessions, members: &mut Membership, net:
 /// all others take its datagrams for copies. It hears them, but no member shows that it is heard.
 pub(crate) fn renew_if_restored(sessions: &mut Sessions, table: &Table, net: &mut Transport) {
     let is_sealed = net.cx.outbox.sealer().ring().sealing().is_key();
-    let patience = timing::SNAPSHOT_RESTORE.of(isolation::echo_interval(table, &net.cx).get());
+    let patience = timing::NEW_SESSION_WAIT.of(isolation::echo_interval(table, &net.cx).get());
     if !is_sealed
         || net.cx.health.standing().0 != Standing::NotHeard
         || !net.cx.health.seems_unheard(patience, net.cx.now)
@@ -198,18 +199,18 @@ fn on_unknown_key(addr: SocketAddr, header: Header, table: &Table, net: &mut Tra
     net.unknown_keys.note(header.key, addr, is_established, net.cx.now);
     let Some(member) = sender else {
         // The operator named this address, or a member was there: there is no key in common.
-        if net.contacts().is_named_by_user(addr) {
+        if net.contacts().is_seed_or_remembered(addr) {
             net.on_refused(addr, Refusal::UnknownKey);
         }
         // A member that has started again with an old key learns from a hello which one is used.
-        let spacing = timing::UNKNOWN_KEY.of(net.cx.me.interval());
+        let spacing = timing::UNKNOWN_KEY_SPACING.of(net.cx.me.interval());
         if table.at(addr).is_some() && net.contacts().may_send_hello(addr, spacing, net.cx.now) {
             net.start_handshake(addr);
         }
         return;
     };
     let (id, shown) = (member.id, member.path.tokens.map(|tokens| tokens.shown));
-    if net.may(Limit::UnknownKey, id, timing::UNKNOWN_KEY) {
+    if net.may(Limit::UnknownKey, id, timing::UNKNOWN_KEY_SPACING) {
         let cookie = cookie_of(shown.unwrap_or_default());
         let refused = Refused { cookie, reason: Refusal::UnknownKey, known: None };
         messages::send(id, Message::Refused(refused), table, net);

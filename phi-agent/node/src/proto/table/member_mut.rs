@@ -51,7 +51,7 @@ impl MemberMut<'_> {
         votes_mut => claims.votes: Votes,
         labels_mut => labels: Labels,
         may_have_moved_mut => path.may_have_moved: bool,
-        placed_mut => path.placed: Incarnation,
+        addr_incarnation_mut => path.addr_incarnation: Incarnation,
         refusable_from_mut => since_verdict.refusable_from: Timestamp,
         seals_mut => seals: Seals,
         shared_at_mut => claims.shared_at: Option<Timestamp>,

@@ -19,7 +19,7 @@ pub(crate) struct Path {
     pub(crate) source: SocketAddr,
     /// The incarnation in which the member came to its address. Of two reported addresses, the one
     /// with the later incarnation counts.
-    pub(crate) placed: Incarnation,
+    pub(crate) addr_incarnation: Incarnation,
     /// When this node learned of its process at this address, or completed a handshake with it
     /// there.
     pub(crate) introduced: Timestamp,
@@ -37,10 +37,14 @@ pub(crate) struct Path {
 
 impl Path {
     /// Returns a path on which no handshake has happened yet.
-    pub(super) const fn new(source: SocketAddr, placed: Incarnation, now: Timestamp) -> Self {
+    pub(super) const fn new(
+        source: SocketAddr,
+        addr_incarnation: Incarnation,
+        now: Timestamp,
+    ) -> Self {
         Self {
             source,
-            placed,
+            addr_incarnation,
             introduced: now,
             answered: None,
             tokens: None,

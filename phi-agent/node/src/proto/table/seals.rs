@@ -82,7 +82,7 @@ impl Seals {
 
     /// Records the datagram that completed the member's handshake. Its earlier datagrams were not
     /// accepted, so a replay of those must not be accepted either.
-    pub(crate) fn meet(&mut self, header: Header, own: &Sealer, now: Timestamp) {
+    pub(crate) fn record_handshake(&mut self, header: Header, own: &Sealer, now: Timestamp) {
         self.want(header.key, own); // the member has at least this one
         self.record(header, own, now);
         if header.key.is_key() {

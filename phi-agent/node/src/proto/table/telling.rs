@@ -77,7 +77,8 @@ impl Member {
         let gone_for = || (self.history.age_source != AgeSource::Unknown).then(|| self.lasted(now));
         let lasted = if self.is_present() { self.runs_for(now) } else { gone_for() };
         let is_single_source = self.is_reported_with_mark();
-        let placed = if is_single_source { Presence::BEFORE_ANY_START } else { self.path.placed };
+        let placed =
+            if is_single_source { Presence::BEFORE_ANY_START } else { self.path.addr_incarnation };
         let presence = Presence {
             id: self.id,
             name: self.name.clone(),

@@ -80,7 +80,7 @@ fn normal_silence(watch: &Watch, net: &Transport) -> Duration {
 
 /// Returns the silence to expect after a recent `stall`. Such a host is likely to stall again.
 fn silence_after(stall: Duration, interval: Duration) -> Duration {
-    if stall < timing::STALL.of(interval) {
+    if stall < timing::STALL_MIN.of(interval) {
         return timing::DOUBT_MIN.of(interval);
     }
     outlasting(stall, interval)

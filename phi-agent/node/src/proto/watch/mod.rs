@@ -226,8 +226,8 @@ impl Watch {
     /// for long, so that its view of others is old.
     pub(crate) fn record_life(&mut self, arrived: Timestamp) -> bool {
         let (silent_from, away) = match self.signs.life() {
-            Some(life) => (life, timing::AWAY),
-            None => (self.signs.since(), timing::NEVER_HEARD),
+            Some(life) => (life, timing::STALE_VIEW_SILENCE),
+            None => (self.signs.since(), timing::STALE_VIEW_FIRST_SIGN),
         };
         self.end_silence(arrived);
         self.signs.record_life(arrived);
@@ -332,7 +332,7 @@ impl Watch {
 
     /// Returns in which direction the link seems to be broken now.
     pub(crate) fn find_fault(&self, patience: Duration, now: Timestamp) -> Option<Fault> {
-        let difference = timing::ONE_SIDED.of(self.interval.get());
+        let difference = timing::ONE_WAY_GAP_MIN.of(self.interval.get());
         self.signs.fault(self.fault, (patience, difference), now)
     }
 
@@ -347,7 +347,7 @@ impl Watch {
             Some((before, since)) if before == fault => (before, since),
             _ => (fault, now),
         });
-        let lasts = now >= since + timing::FAULT_LASTS.of(self.interval.get());
+        let lasts = now >= since + timing::LINK_FAULT_WAIT.of(self.interval.get());
         if lasts {
             (self.fault, self.new_fault) = (found, None);
         }
@@ -367,7 +367,7 @@ impl Watch {
 
     /// Returns whether the member should have shown by now that it hears this node.
     pub(crate) fn seems_deaf(&self, now: Timestamp) -> bool {
-        now - self.signs.last_heard_us() > timing::HEARD_MAX.of(self.interval.get())
+        now - self.signs.last_heard_us() > timing::ECHO_AGE_MAX.of(self.interval.get())
     }
 
     /// Returns whether the member has ignored so many probes that others take over its duties.

@@ -113,7 +113,7 @@ impl Schedule {
         let interval = watch.interval.get();
         // Each heartbeat of a deaf member puts its silence off again.
         let seems_deaf = age(watch.signs.last()) < timing::DOUBT_MIN.of(interval)
-            && age(watch.signs.last_heard_us()) >= timing::HEARD_MAX.of(interval);
+            && age(watch.signs.last_heard_us()) >= timing::ECHO_AGE_MAX.of(interval);
         if now < self.refused_at && self.refused_at < self.silent.until {
             Wait { until: self.refused_at, reason: WaitReason::Refusal }
         } else if seems_deaf || self.deaf.until < self.silent.until {
@@ -156,7 +156,7 @@ fn silent(watch: &Watch, case: &Case, now: Timestamp) -> Wait {
 /// Returns the wait before the member counts as deaf.
 fn deaf(watch: &Watch, case: &Case, now: Timestamp) -> Wait {
     let backlog = watch.backlog();
-    let usual = case.patience.saturating_add(timing::DEAF_EXTRA.of(watch.interval.get()));
+    let usual = case.patience.saturating_add(timing::DEAFNESS_MARGIN.of(watch.interval.get()));
     let length = usual.saturating_add(backlog * BACKLOGS_UNTIL_DEAF);
     let reason = if backlog.is_zero() {
         case.extension.unwrap_or(WaitReason::Deafness)
@@ -176,9 +176,9 @@ fn doubt_at(watch: &Watch, slack: Duration) -> Timestamp {
         .map_or(Timestamp::MAX, |one| watch.detector.deadline(one))
         .clamp(after(beat, timing::DOUBT_MIN), after(beat, timing::DOUBT_MAX))
         .max(after(watch.signs.last(), timing::DOUBT_AFTER_SIGN));
-    let unheard = after(watch.signs.last_heard_us(), timing::HEARD_MAX);
+    let unheard = after(watch.signs.last_heard_us(), timing::ECHO_AGE_MAX);
     // A new neighbour gets a heartbeat at once, and should answer it with a sign soon.
-    let first = after(watch.signs.since(), timing::FIRST_SIGN) + slack / 2;
+    let first = after(watch.signs.since(), timing::FIRST_SIGN_WAIT) + slack / 2;
     let never = if watch.signs.has_no_sign() { first } else { Timestamp::MAX };
     late.min(unheard).min(never)
 }

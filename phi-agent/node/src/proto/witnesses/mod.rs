@@ -46,7 +46,7 @@ use crate::wire::record::{CHECKED_MAX, Packet};
 use crate::wire::{Message, Rumor};
 use objections::Objections;
 pub(crate) use target::recheck_spacing;
-pub(crate) use witness::LAST_WORDS;
+pub(crate) use witness::LATE_DATAGRAMS_WINDOW;
 use witness::{Round, Witness};
 
 /// How long witnesses check an absent host without services after a program has asked about it.

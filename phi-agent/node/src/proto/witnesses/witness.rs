@@ -34,7 +34,7 @@ const OUTSIDERS_PER_HOST: usize = 3;
 const OUTSIDER_CANDIDATES: usize = 16;
 /// For so long after its graceful leave or the verdict, datagrams of an agent are no sign of life.
 /// An agent that stops still repeats its leave, and other datagrams may be on their way.
-pub(crate) const LAST_WORDS: Duration = Duration::from_secs(1);
+pub(crate) const LATE_DATAGRAMS_WINDOW: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
 pub(crate) struct Witness {
@@ -174,7 +174,7 @@ impl Witness {
         let (table, now) = (records.table, records.cx.now);
         let id = table.owner(session).or_else(|| table.at(addr));
         let member = id.and_then(|id| table.get(id)).filter(|member| {
-            let is_gone = is_absent(member) && now > member.since + LAST_WORDS;
+            let is_gone = is_absent(member) && now > member.since + LATE_DATAGRAMS_WINDOW;
             results::is_wanted(records, member.id)
                 && (is_gone || self.targets.get(&member.id).is_some_and(Target::is_failing))
         });

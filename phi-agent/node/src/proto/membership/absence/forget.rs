@@ -117,7 +117,7 @@ pub(crate) fn check(
 pub(crate) fn order(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let Some(incarnation) = members.get(id).map(|member| member.state.incarnation) else { return };
     if remove(id, incarnation, None, members, net) {
-        net.cx.timers.set(Timer::Gone(id), net.cx.after(timing::ORDER_AGAIN));
+        net.cx.timers.set(Timer::Gone(id), net.cx.after(timing::FORGET_REPEAT_DELAY));
     } else if is_cut_off(&net.cx) {
         // All others may be gone. This node cannot know that, but its operator can.
         members.release(id, Change::Forgotten, &mut net.cx);

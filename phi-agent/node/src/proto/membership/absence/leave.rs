@@ -17,7 +17,7 @@ use super::{memory, search};
 use crate::ident::NodeId;
 use crate::proto::absent::Absent;
 use crate::proto::context::{Announcement, Context, Timer};
-use crate::proto::leave_token::is_own_word;
+use crate::proto::leave_token::has_valid_leave_token;
 use crate::proto::membership::claims::verify;
 use crate::proto::membership::commit::Membership;
 use crate::proto::send::{Transport, messages};
@@ -53,7 +53,7 @@ pub(crate) fn announce(
     net.cx.me.start_leaving(Announcement::new(
         notified,
         back_within,
-        net.cx.after(timing::LEAVE_RELAY),
+        net.cx.after(timing::LEAVE_ANNOUNCEMENT_MAX),
     ));
     // From now on this node judges no member and sends no heartbeats.
     net.cx.timers.clear();
@@ -80,7 +80,7 @@ pub(crate) fn repeat(table: &Table, net: &mut Transport) {
     for id in leaving.unconfirmed() {
         messages::send_leave(id, table, net);
     }
-    net.cx.timers.set(Timer::Leave, until.min(net.cx.after(timing::LEAVE_AGAIN)));
+    net.cx.timers.set(Timer::Leave, until.min(net.cx.after(timing::LEAVE_SPACING)));
 }
 
 /// Announces the leave to the members after `last`, in the order of their ids, because no member
@@ -97,7 +97,7 @@ pub(crate) fn search(
     let addresses = search::verified_addresses(members);
     let mut candidates: BTreeSet<NodeId> = addresses.keys().copied().collect();
     candidates.extend(members.present().map(|member| member.id));
-    candidates.retain(|id| !members.get(*id).is_some_and(has_said_farewell));
+    candidates.retain(|id| !members.get(*id).is_some_and(has_stopped_gracefully));
 
     let (earlier, later): (Vec<_>, Vec<_>) =
         candidates.into_iter().partition(|id| Some(*id) <= last);
@@ -124,14 +124,15 @@ pub(crate) fn missed_by(id: NodeId, table: &Table, now: Timestamp) -> impl Itera
     let unreached =
         table.get(id).and_then(|member| Some(member.lasted(now)..member.runs_for(now)?));
     let unreached = unreached.unwrap_or_default();
-    let stopped = table.iter().filter(|member| has_said_farewell(member));
+    let stopped = table.iter().filter(|member| has_stopped_gracefully(member));
     stopped.filter(move |member| unreached.contains(&member.lasted(now))).map(|member| member.id)
 }
 
 /// Returns the members that have recently stopped gracefully, the newest first.
 pub(crate) fn recent_stops(table: &Table, now: Timestamp) -> Vec<NodeId> {
-    let is_recent =
-        |member: &&Member| has_said_farewell(member) && member.lasted(now) < RECENT_STOP_AGE_MAX;
+    let is_recent = |member: &&Member| {
+        has_stopped_gracefully(member) && member.lasted(now) < RECENT_STOP_AGE_MAX
+    };
     let mut stopped: Vec<&Member> = table.iter().filter(is_recent).collect();
     stopped.sort_by_key(|member| member.lasted(now));
     stopped.into_iter().take(RECENT_STOPS_MAX).map(|member| member.id).collect()
@@ -140,14 +141,14 @@ pub(crate) fn recent_stops(table: &Table, now: Timestamp) -> Vec<NodeId> {
 /// Tells `to` which of the `subjects` have stopped gracefully.
 pub(crate) fn pass_on(to: NodeId, subjects: &[NodeId], table: &Table, net: &mut Transport) {
     let known = subjects.iter().filter_map(|id| table.get(*id));
-    let stopped = known.filter(|member| has_said_farewell(member));
+    let stopped = known.filter(|member| has_stopped_gracefully(member));
     let rumors: Vec<Rumor> =
         stopped.map(|member| Rumor::Presence(Box::new(member.presence(net.cx.now)))).collect();
     messages::send_corrections(to, &rumors, table, net);
 }
 
 /// Returns whether `member` has itself said that it stops, so that it will confirm nothing.
-pub(crate) fn has_said_farewell(member: &Member) -> bool {
+pub(crate) fn has_stopped_gracefully(member: &Member) -> bool {
     // A member that is missing after a restart of this node is listed as away too, but may be
     // running.
     let is_away = member.state.liveness == Liveness::Away;
@@ -172,7 +173,7 @@ pub(crate) fn on_leave(
         Some(left) => WireState::Away { left, leave_token },
         None => WireState::Left { leave_token },
     };
-    if !is_own_word(wire_state, member.session) {
+    if !has_valid_leave_token(wire_state, member.session) {
         return Err(DropReason::Proof); // the others would not believe it
     }
     // A repeated leave message changes nothing, but it must be confirmed all the same. The answer

@@ -68,7 +68,7 @@ fn track_counts(members: &mut Membership, cx: &Context) -> bool {
         members.lookups.counts = counts;
         members.lookups.counts_since = cx.now;
     }
-    cx.since(members.lookups.counts_since) < timing::CATCHING_UP.of(cx.me.interval())
+    cx.since(members.lookups.counts_since) < timing::CATCH_UP_PERIOD.of(cx.me.interval())
 }
 
 /// Asks a member for its tombstones as soon as it has sent its table. In a fast deploy, it may be
@@ -157,7 +157,7 @@ pub(crate) fn send_absence(to: NodeId, subject: NodeId, table: &Table, net: &mut
 }
 
 /// Sends the newest tombstones to a member that may have missed them.
-pub(crate) fn tell_newest(id: NodeId, table: &Table, net: &mut Transport) {
+pub(crate) fn send_newest_tombstones(id: NodeId, table: &Table, net: &mut Transport) {
     let newest = newest_tombstones(TOMBSTONES_IN_HANDSHAKE, table);
     if !newest.is_empty() {
         messages::send_rumors(id, fit_rumors(&newest, messages::LIST_BYTES), table, net);

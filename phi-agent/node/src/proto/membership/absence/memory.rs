@@ -172,7 +172,7 @@ pub(crate) fn save_addresses_only(members: &mut Membership, cx: &mut Context) {
 }
 
 /// Adds the remembered members to the table as missing, if they are not back although others are.
-pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
+pub(crate) fn admit_missing(members: &mut Membership, net: &mut Transport) {
     if members.likely_move().is_some() {
         return; // they still count, but another cluster must not hear of them
     }
@@ -183,7 +183,7 @@ pub(crate) fn miss(members: &mut Membership, net: &mut Transport) {
     {
         return;
     }
-    let wait = timing::MISSED.of(net.cx.me.interval());
+    let wait = timing::REMEMBERED_WAIT.of(net.cx.me.interval());
     // A member that is reported alive waits for its second source. Once missing, it would need a
     // higher incarnation, and behind a hub it never learns of that.
     let alive: BTreeSet<NodeId> =

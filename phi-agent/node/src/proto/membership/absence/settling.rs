@@ -13,5 +13,5 @@ use crate::proto::timing;
 /// Returns how long after the verdict about `member` all other verdicts of a partition are in.
 pub(super) fn settles_in(member: &Member, cx: &Context) -> Duration {
     let patience = cx.me.config().detection.patience(member.interval);
-    patience.saturating_add(timing::SETTLED.of(cx.me.interval()))
+    patience.saturating_add(timing::SETTLING_PERIOD.of(cx.me.interval()))
 }

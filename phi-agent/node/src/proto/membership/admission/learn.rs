@@ -101,7 +101,7 @@ pub(crate) fn learn(
             // It may be gone for longer than was known.
             absence::schedule(member, members, &mut net.cx);
         }
-        if presence.placed >= member.path.placed {
+        if presence.placed >= member.path.addr_incarnation {
             net.on_known(id, from.id);
         }
     }
@@ -109,7 +109,7 @@ pub(crate) fn learn(
         // The table may come from the other side of a partition, so the member is asked first.
         WireState::Down if net.cx.has(Safeguard::Notices) => {
             let age = presence.lasted.get();
-            let is_fresh = !age.is_zero() && age < timing::RUMOR_AGE.of(net.cx.me.interval());
+            let is_fresh = !age.is_zero() && age < timing::RUMOR_LIFETIME.of(net.cx.me.interval());
             let most = if is_fresh { Urgency::Recent } else { Urgency::Old };
             let urgency = claims::urgency(from.id, members, &net.cx).min(most);
             claims::on_verdict(from, (id, incarnation), urgency, members, net)
@@ -146,7 +146,7 @@ fn challenge_if_absent(
     // Others learn a verdict from this node's table, but the preferred helper may never read that.
     let is_news_to_helper = known.state.liveness == Liveness::Down
         && net.cx.has(Safeguard::RelayedVouches)
-        && net.bridge(members) == Some(source);
+        && net.preferred_helper(members) == Some(source);
     if is_missing {
         members.sources.confirm(reported, source, net.cx.now); // so that the source is asked again
     }
@@ -187,7 +187,7 @@ fn on_new_process(
         return Err(DropReason::Stale);
     }
     // Without a handshake with a third member, no second source can report a silent process.
-    let is_only_source = members.met().all(|member| [from.id, id].contains(&member.id));
+    let is_only_source = members.established().all(|member| [from.id, id].contains(&member.id));
     let is_believed = if is_alive {
         let is_silent =
             is_unanswered(presence, members, net) || first_hand::misses(id, members, &net.cx);
@@ -419,8 +419,8 @@ pub(crate) fn on_inquiry_due(id: NodeId, members: &mut Membership, net: &mut Tra
 /// do not watch it, and the source must find out whether it lives. See the test
 /// `the_only_source_of_a_silent_process_is_asked_about_it_once_other_tables_agree`.
 fn is_unwatched(id: NodeId, source: NodeId, members: &Membership, net: &Transport) -> bool {
-    let then = net.cx.now - timing::RUMOR_AGE.of(net.cx.me.interval());
-    let reported_addr = members.sources.place(id, source, then);
+    let then = net.cx.now - timing::RUMOR_LIFETIME.of(net.cx.me.interval());
+    let reported_addr = members.sources.addr_reported_since(id, source, then);
     reported_addr.is_some_and(|addr| single_source::is_out_of_reach(addr, members, net))
         && has_no_second_source(members, net)
 }
@@ -429,7 +429,7 @@ fn is_unwatched(id: NodeId, source: NodeId, members: &Membership, net: &Transpor
 /// node, or this node needs a helper to reach its neighbours. While a cluster forms, a second
 /// source is only late.
 fn has_no_second_source(table: &Table, net: &Transport) -> bool {
-    net.join.has_agreed_lately(&net.cx) || net.bridge(table).is_some()
+    net.join.has_agreed_lately(&net.cx) || net.preferred_helper(table).is_some()
 }
 
 /// Returns whether a member was reported that is not in the table yet, and may still answer.
@@ -468,7 +468,7 @@ pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
 fn visit(addr: SocketAddr, table: &Table, net: &mut Transport) {
     // A lie must not make this node contact a member again and again.
     let there = table.at(addr).filter(|id| table.get(*id).is_some_and(Member::is_established));
-    if there.is_none_or(|id| net.may(Limit::Hello, id, timing::AWAY)) {
+    if there.is_none_or(|id| net.may(Limit::Hello, id, timing::STALE_VIEW_SILENCE)) {
         hello::visit(addr, net);
     }
 }
@@ -477,12 +477,12 @@ fn visit(addr: SocketAddr, table: &Table, net: &mut Transport) {
 fn on_move(from: Sender, presence: &Presence, members: &mut Membership, net: &mut Transport) {
     let id = presence.id;
     let Some(mut member) = members.get_mut(id) else { return };
-    if presence.placed <= member.path.placed {
+    if presence.placed <= member.path.addr_incarnation {
         return;
     }
     *member.may_have_moved_mut() |= member.path.source != presence.addr;
     if from.id == id {
-        *member.placed_mut() = presence.placed;
+        *member.addr_incarnation_mut() = presence.placed;
         // If the member still sends from its listed address, that stays. The new address may be one
         // that only the members behind its host use.
         let is_still_there = member.addr == member.path.source && !member.addr.ip().is_loopback();

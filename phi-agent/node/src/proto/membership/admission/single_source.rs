@@ -169,10 +169,11 @@ pub(super) fn is_or_was_single_source(id: NodeId, members: &Membership) -> bool 
 
 /// Returns whether `source` alone has long reported a member that is unknown here, and silent.
 fn is_insisted_on(id: NodeId, source: NodeId, members: &Membership, net: &Transport) -> bool {
-    let then = net.cx.now - timing::SINGLE_SOURCE.of(net.cx.me.interval());
+    let then = net.cx.now - timing::SINGLE_SOURCE_WAIT.of(net.cx.me.interval());
     let is_silent = |addr| is_out_of_reach(addr, members, net);
     // A known member counts already, and one source must not give it another address.
-    members.get(id).is_none() && members.sources.place(id, source, then).is_some_and(is_silent)
+    members.get(id).is_none()
+        && members.sources.addr_reported_since(id, source, then).is_some_and(is_silent)
 }
 
 /// Returns whether the `reported` member fits within [`SINGLE_SOURCE_MEMBERS_MAX`].

@@ -100,7 +100,12 @@ impl Sources {
 
     /// Returns the reported address of `id`, if `source` alone has been reporting that member since
     /// `then`, or for longer.
-    pub(crate) fn place(&self, id: NodeId, source: NodeId, then: Timestamp) -> Option<SocketAddr> {
+    pub(crate) fn addr_reported_since(
+        &self,
+        id: NodeId,
+        source: NodeId,
+        then: Timestamp,
+    ) -> Option<SocketAddr> {
         let reported = self.by_subject.get(&id).filter(|reported| reported.source == source);
         reported.filter(|reported| reported.since <= then).map(|reported| reported.presence.addr)
     }
@@ -111,7 +116,7 @@ impl Sources {
         cx: &Context,
     ) -> impl Iterator<Item = (&'a Presence, NodeId)> + use<'a> {
         // A member that still exists is reported again, because the tables differ.
-        let then = cx.now - timing::SETTLED.of(cx.me.interval());
+        let then = cx.now - timing::SETTLING_PERIOD.of(cx.me.interval());
         let recent = self.by_subject.values().filter(move |reported| reported.repeated > then);
         let living = recent.filter(|reported| reported.presence.wire_state == WireState::Alive);
         living.map(|reported| (&*reported.presence, reported.source))

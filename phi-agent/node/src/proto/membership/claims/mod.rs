@@ -17,7 +17,7 @@ use super::commit::Membership;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
-use crate::proto::leave_token::is_own_word;
+use crate::proto::leave_token::has_valid_leave_token;
 use crate::proto::send::repair::sync;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::{Liveness, State};
@@ -59,7 +59,7 @@ pub(crate) fn on_found(
     if !known.yields_to(claim) {
         return Err(DropReason::Stale);
     }
-    if !is_own_word(claim.wire_state(net.cx.now), session) {
+    if !has_valid_leave_token(claim.wire_state(net.cx.now), session) {
         return Err(DropReason::Proof); // only the member itself can announce its leave
     }
     if source == id || matches!(claim.liveness, Liveness::Away | Liveness::Left) {
@@ -126,7 +126,7 @@ pub(super) fn urgency(source: NodeId, table: &Table, cx: &Context) -> Urgency {
         return Urgency::Old;
     }
     // A neighbour that was there before the partition would have told the news earlier.
-    let known_from = cx.now - timing::KNOWN_FOR.of(cx.me.interval());
+    let known_from = cx.now - timing::TRUSTED_NEIGHBOUR_AGE.of(cx.me.interval());
     let is_known = table.watch(source).is_some_and(|watch| watch.signs.since() <= known_from);
     if is_known && !table.is_suspected(source, cx.now) { Urgency::Verdict } else { Urgency::Recent }
 }
@@ -172,7 +172,7 @@ fn on_own_notice(incarnation: Incarnation, source: NodeId, table: &Table, net: &
         net.cx.health.dismissed_at = Some(net.cx.now);
     }
     if refute::refute(incarnation, Some(source), table, net) {
-        net.cx.health.hold(timing::HOLD.of(net.cx.me.interval()), net.cx.now);
+        net.cx.health.hold(timing::ACCUSATION_HOLD.of(net.cx.me.interval()), net.cx.now);
     }
 }
 

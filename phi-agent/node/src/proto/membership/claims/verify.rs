@@ -78,7 +78,7 @@ pub(crate) fn on_due(id: NodeId, members: &mut Membership, net: &mut Transport) 
         // The credit for a stall of this node is no answer.
         let (life, _heard) = watch.signs.to_tell();
         life.is_some_and(|life| life >= claim.since)
-            && hears < timing::HEARD_MAX.of(net.cx.me.interval())
+            && hears < timing::ECHO_AGE_MAX.of(net.cx.me.interval())
     });
     if has_answered {
         return end(&mut member, &mut net.cx);
@@ -127,12 +127,12 @@ fn ask(id: NodeId, members: &mut Membership, net: &mut Transport) {
     let wait = wait(&member, claim, net);
     net.cx.waits.set(&member, wait, net.cx.now);
     // The backlog after a pause is gone in a moment. If it is not, `on_due` goes on waiting.
-    net.cx.timers.set(Timer::Answer(id), wait.until.min(net.cx.after(timing::CHALLENGE)));
+    net.cx.timers.set(Timer::Answer(id), wait.until.min(net.cx.after(timing::NOTICE_ANSWER_WAIT)));
     if claim.urgency == Urgency::Verdict {
         messages::send_search(id, members, net);
     }
     messages::send_notice(id, claim.state.incarnation, members, net);
-    let has_broken_links = net.bridge(members).is_some();
+    let has_broken_links = net.preferred_helper(members).is_some();
     // A node that does not watch the member cannot know that only its own link is broken.
     let may_be_link = claim.asked > 1 || claim.urgency == Urgency::Old && has_broken_links;
     let random = if may_be_link { RANDOM_HELPERS } else { 0 };
@@ -154,12 +154,16 @@ fn wait(member: &Member, claim: UnconfirmedClaim, net: &Transport) -> Wait {
     let least = match claim.urgency {
         Urgency::Verdict if !is_restarting => TRUSTED_VERDICT_WAIT_MIN,
         Urgency::Verdict | Urgency::Recent | Urgency::Old => {
-            timing::CHALLENGE.of(net.cx.me.interval())
+            timing::NOTICE_ANSWER_WAIT.of(net.cx.me.interval())
         }
     };
     // An accuser has already waited for the whole silence timeout, and only asks one last time.
     let is_accuser = member.active_watch().is_some_and(|watch| watch.accusing.is_some());
-    let most = if is_accuser { timing::CHALLENGE.of(net.cx.me.interval()) } else { Duration::MAX };
+    let most = if is_accuser {
+        timing::NOTICE_ANSWER_WAIT.of(net.cx.me.interval())
+    } else {
+        Duration::MAX
+    };
     let length = net.answer_wait(member.active_watch()).min(most).max(least);
     let reason = match claim.urgency {
         _ if length > least => WaitReason::SlowAnswers,
@@ -178,7 +182,7 @@ fn wait(member: &Member, claim: UnconfirmedClaim, net: &Transport) -> Wait {
 /// Records that another process than that of `member` begins a handshake at its address. If the
 /// member has restarted, a verdict would be out of date in a moment, so it waits for the handshake.
 pub(crate) fn on_successor(member: &Member, net: &mut Transport) {
-    net.successors.set(member.id, net.cx.after(timing::CHALLENGE), net.cx.now);
+    net.successors.set(member.id, net.cx.after(timing::NOTICE_ANSWER_WAIT), net.cx.now);
 }
 
 /// Records that the host of `id` has refused a datagram. So a verdict is true, however old it is.

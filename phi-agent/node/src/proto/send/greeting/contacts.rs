@@ -214,7 +214,7 @@ impl Contacts {
     }
 
     /// Returns whether this address is a seed, or a member was there before this process began.
-    pub(crate) fn is_named_by_user(&self, addr: SocketAddr) -> bool {
+    pub(crate) fn is_seed_or_remembered(&self, addr: SocketAddr) -> bool {
         self.by_addr.get(&addr).is_some_and(|contact| contact.reason > Purpose::Introduced)
     }
 

@@ -84,7 +84,7 @@ pub(crate) fn visit_next(table: &Table, net: &mut Transport) {
 
 /// Tries `addr` again. Seeds and remembered addresses are few, so they do not wait for the budget.
 pub(crate) fn on_due(addr: SocketAddr, table: &Table, net: &mut Transport) {
-    if net.contacts.is_named_by_user(addr) {
+    if net.contacts.is_seed_or_remembered(addr) {
         say_hello(addr, table, net);
     } else {
         net.contacts.enqueue(addr);

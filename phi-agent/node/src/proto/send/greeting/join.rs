@@ -125,7 +125,8 @@ impl Join {
         if !self.is_steady() && !self.is_latecomer {
             // Members that start together may be an interval apart.
             let own_age = cx.since(self.began).saturating_add(cx.me.interval());
-            self.is_latecomer = table.met().any(|member| member.runs_for(cx.now) > Some(own_age));
+            self.is_latecomer =
+                table.established().any(|member| member.runs_for(cx.now) > Some(own_age));
         }
         self.count_tables(table.present_count());
     }
@@ -197,7 +198,7 @@ impl Join {
     /// Returns whether a neighbour has lately had the same table. Tables differ all the time while
     /// many members join.
     pub(crate) fn has_agreed_lately(&self, cx: &Context) -> bool {
-        self.agreed_at > Some(cx.now - timing::RUMOR_AGE.of(cx.me.interval()))
+        self.agreed_at > Some(cx.now - timing::RUMOR_LIFETIME.of(cx.me.interval()))
     }
 
     /// Returns whether this node has stopped finding members that were running when it read its
@@ -238,7 +239,7 @@ pub(super) fn storm_end(table: &Table, cx: &Context) -> Timestamp {
 
 /// Returns whether a process that has run for this long is still filling its table.
 pub(crate) fn is_starting(runs_for: Duration, cx: &Context) -> bool {
-    runs_for < timing::RETURNED.of(cx.me.interval())
+    runs_for < timing::RETURN_PERIOD.of(cx.me.interval())
 }
 
 #[cfg(test)]

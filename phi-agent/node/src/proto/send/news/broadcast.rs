@@ -30,7 +30,7 @@ pub(crate) fn tell_neighbours(table: &Table, net: &mut Transport) {
     }
     let mut listeners: Vec<NodeId> = table.neighbours().map(|member| member.id).collect();
     // Where links are broken, gossip between neighbours alone does not reach all members.
-    for id in net.bridge(table).into_iter().chain(net.detours.dependants(net.cx.now)) {
+    for id in net.preferred_helper(table).into_iter().chain(net.detours.dependants(net.cx.now)) {
         if table.is_present(id) && !listeners.contains(&id) {
             listeners.push(id);
         }
@@ -90,7 +90,7 @@ pub(crate) fn announce(table: &Table, net: &mut Transport) {
             continue;
         }
         let rumor = Rumor::Presence(Box::new(member.presence(net.cx.now)));
-        net.gossip.tell(News { rumor, sources }, net.cx.after(timing::RUMOR_AGE));
+        net.gossip.tell(News { rumor, sources }, net.cx.after(timing::RUMOR_LIFETIME));
     }
 }
 
@@ -104,7 +104,7 @@ fn is_known_anyway(member: &Member, table: &Table, net: &Transport) -> bool {
     let Some(age) = member.runs_for(cx.now) else { return false };
     let own_age = cx.runs_for().get();
     // A member that has moved contacts no others.
-    let has_stayed = member.path.placed.refutation == 0;
+    let has_stayed = member.path.addr_incarnation.refutation == 0;
     // A new process contacts all members by itself, and in a small cluster at once.
     let contacts_all = has_stayed && table.len() < cx.limit(addresses::REPAIR_MAX);
     if has_stayed && net.join.is_forming(table, cx) {

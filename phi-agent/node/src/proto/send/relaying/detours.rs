@@ -71,7 +71,7 @@ impl Detours {
 
     /// Records that this node has vouched to `asker`.
     pub(crate) fn on_helped(&mut self, asker: NodeId, interval: Duration, now: Timestamp) {
-        let until = now + timing::DETOUR.of(interval);
+        let until = now + timing::DEPENDANT_WINDOW.of(interval);
         if !self.helped.holds(&asker, now) {
             self.new.set(asker, until, now);
         }
@@ -84,7 +84,12 @@ impl Detours {
     /// A helper is needed while the link to a neighbour fails in any direction, or while this node
     /// has dependants. This node may be their only way to the other site, although it has no
     /// neighbour there itself.
-    pub(crate) fn bridge(&self, table: &Table, own: Duration, now: Timestamp) -> Option<NodeId> {
+    pub(crate) fn preferred_helper(
+        &self,
+        table: &Table,
+        own: Duration,
+        now: Timestamp,
+    ) -> Option<NodeId> {
         let (helper, at) = *self.helpers.first()?;
         let mut watches = table.neighbours().filter_map(Member::active_watch);
         let has_broken_link = watches.any(|watch| {
@@ -93,7 +98,7 @@ impl Detours {
             now > silent_from || watch.fault.is_some()
         });
         let is_needed = has_broken_link || self.dependants(now).next().is_some();
-        let is_recent = now < at + timing::BRIDGE.of(own);
+        let is_recent = now < at + timing::PREFERRED_HELPER_LIFETIME.of(own);
         (is_needed && is_recent && table.is_present(helper)).then_some(helper)
     }
 
@@ -118,7 +123,7 @@ mod tests {
             net.cuts.insert(cut);
             net.run_ms(15_000);
             let (_, members, transport) = net.parts(1);
-            assert!(transport.bridge(members).is_some(), "{cut:?}");
+            assert!(transport.preferred_helper(members).is_some(), "{cut:?}");
         }
     }
 
@@ -138,7 +143,7 @@ mod tests {
             net.run_ms(40_000);
             for (end, far) in [(left[5], &right[1..]), (right[0], &left[..5])] {
                 let (_, members, transport) = net.parts(end);
-                assert!(transport.bridge(members).is_some(), "{end} with shift {shift}");
+                assert!(transport.preferred_helper(members).is_some(), "{end} with shift {shift}");
                 let watches_far = far.iter().any(|it| members.watch(id(*it)).is_some());
                 ends_without_far_neighbour += usize::from(!watches_far);
             }
@@ -146,7 +151,11 @@ mod tests {
             net.run_ms(40_000);
             for number in 1..=12 {
                 let (_, members, transport) = net.parts(number);
-                assert_eq!(transport.bridge(members), None, "{number} with shift {shift}");
+                assert_eq!(
+                    transport.preferred_helper(members),
+                    None,
+                    "{number} with shift {shift}"
+                );
             }
         }
         assert!(ends_without_far_neighbour > 0);

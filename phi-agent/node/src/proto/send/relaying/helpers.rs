@@ -38,9 +38,9 @@ pub(crate) fn choose(
     table: &Table,
     net: &mut Transport,
 ) -> Vec<NodeId> {
-    let bridge = net.bridge(table).filter(|id| *id != subject);
+    let preferred_helper = net.preferred_helper(table).filter(|id| *id != subject);
     if net.is_far_behind() {
-        return Vec::from_iter(bridge); // further answers would only add to the backlog
+        return Vec::from_iter(preferred_helper); // further answers would only add to the backlog
     }
     let own = net.cx.me.id();
     let is_other = |id: NodeId| id != own && id != subject;
@@ -65,7 +65,7 @@ pub(crate) fn choose(
     // so that another member wins now and then. That is needed because this node believes in a new
     // member only when two members have reported it.
     let remembered = net.detours.helpers(net.cx.me.interval(), net.cx.now);
-    let hub = bridge.or_else(|| net.detours.likely_hub(table, net.cx.now));
+    let hub = preferred_helper.or_else(|| net.detours.likely_hub(table, net.cx.now));
     let route = net.route(subject, table);
     for id in hub.into_iter().chain(route).chain(remembered.filter(|_| help.is_retry)) {
         if is_other(id) && !chosen.contains(&id) && table.is_present(id) {

@@ -39,7 +39,7 @@ impl Routes {
     /// Records that `via` has brought news of `subject`.
     pub(crate) fn on_news(&mut self, subject: NodeId, via: NodeId, own: Duration, now: Timestamp) {
         if now >= self.prune_at {
-            let lifetime = timing::ROUTE.of(own);
+            let lifetime = timing::ROUTE_LIFETIME.of(own);
             self.by_subject.retain(|_, route| now < route.at + lifetime);
             self.prune_at = now + lifetime;
         }
@@ -64,7 +64,7 @@ impl Routes {
         now: Timestamp,
     ) -> Option<NodeId> {
         let route = self.by_subject.get(&subject)?;
-        (now < route.at + timing::ROUTE.of(own)).then_some(route.via)
+        (now < route.at + timing::ROUTE_LIFETIME.of(own)).then_some(route.via)
     }
 }
 

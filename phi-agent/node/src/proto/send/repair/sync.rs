@@ -45,15 +45,15 @@ fn compare_without_heartbeats(table: &Table, net: &mut Transport) {
     if !net.cx.has(Safeguard::HelperPulls) {
         return;
     }
-    let sources: Vec<NodeId> = match net.bridge(table) {
+    let sources: Vec<NodeId> = match net.preferred_helper(table) {
         // Neighbours on this side of the broken links may agree because they lack the same news.
-        Some(bridge) if is_helper_pull_due(table.present_count(), net.cx.me.beat()) => {
+        Some(preferred_helper) if is_helper_pull_due(table.present_count(), net.cx.me.beat()) => {
             // A dependant, which is a member that keeps asking this node for help, has only one
             // preferred helper. If that is another member, only this pull brings the dependant's
             // verdicts to this side, where they can be refuted.
             let mut dependants: Vec<NodeId> = net.detours.dependants(net.cx.now).collect();
-            dependants.retain(|id| *id != bridge);
-            [bridge].into_iter().chain(net.cx.rng.draw(&mut dependants, 1)).collect()
+            dependants.retain(|id| *id != preferred_helper);
+            [preferred_helper].into_iter().chain(net.cx.rng.draw(&mut dependants, 1)).collect()
         }
         Some(_) => Vec::new(),
         None if net.join.has_agreed_lately(&net.cx) => Vec::new(),

@@ -242,7 +242,7 @@ impl Poll {
     fn pick_up(&mut self, facts: Facts<'_>, net: &mut Transport) {
         let Facts { terms, table, .. } = facts;
         let sources = self.sources(facts, &net.cx);
-        for id in net.bridge(table).into_iter().chain(sources) {
+        for id in net.preferred_helper(table).into_iter().chain(sources) {
             let last = self.asked(id).last;
             // The member just ahead gets its proof only a moment before this node's turn.
             let is_urgent = self.turn.is_some() && terms.now >= last + answer_wait(terms, net);
@@ -308,7 +308,7 @@ impl Poll {
             }
         }
         let rest = missing.saturating_sub(answering.len());
-        let (rest, random) = match net.bridge(table) {
+        let (rest, random) = match net.preferred_helper(table) {
             Some(_) => (rest, usize::from(is_retry)),
             // A member without a handshake may only be slow to complete it.
             None if !is_retry => return,
