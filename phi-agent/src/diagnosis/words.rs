@@ -48,7 +48,7 @@ pub(crate) const MISSING: &str = "not seen since other hosts restarted, as after
 /// What it means that a member has expired.
 pub(crate) const EXPIRED: &str = "it no longer counts against the majority";
 
-/// Says when a host expires that runs on without its agent, because its servers may still be in use.
+/// Says when a host without a running agent expires, because its servers may still be in use.
 pub(crate) fn coming_expiry(member: &MemberView, own: &SelfView) -> Option<String> {
     let why = member.why.as_ref()?;
     let host_runs = why.host_answers || why.reason() == Some(Reason::Refused);

@@ -73,7 +73,8 @@ impl Bind {
 
     /// Returns whether this names an interface that does not exist.
     pub(crate) fn lacks_interface(&self) -> bool {
-        matches!(&self.target, BindTarget::Interface(name) if if_nametoindex(name.as_str()).is_err())
+        let BindTarget::Interface(name) = &self.target else { return false };
+        if_nametoindex(name.as_str()).is_err()
     }
 
     /// Returns whether this is an address, so that it means the same on every host.

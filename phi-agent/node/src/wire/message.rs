@@ -41,7 +41,7 @@ macro_rules! messages {
         /// The kinds of message, with their numbers on the wire.
         #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
         #[repr(u8)]
-        #[expect(clippy::exhaustive_enums, reason = "the compiler must ask for a rule for each kind")]
+        #[expect(clippy::exhaustive_enums, reason = "each kind needs a rule")]
         pub enum Kind {
             $($(#[$doc])* $name = $number,)*
             /// A packet about records. It has a format of its own, and so is no [`Message`].
@@ -50,7 +50,7 @@ macro_rules! messages {
 
         /// A message of any kind.
         #[derive(Clone, Debug, PartialEq)]
-        #[expect(clippy::exhaustive_enums, reason = "the compiler must ask for a rule for each kind")]
+        #[expect(clippy::exhaustive_enums, reason = "each kind needs a rule")]
         pub enum Message { $($(#[$doc])* $name($name),)* }
 
         impl Kind {
@@ -67,7 +67,10 @@ macro_rules! messages {
             /// session.
             #[must_use]
             pub const fn is_handshake(self) -> bool {
-                match self { $(Self::$name => messages!(@ $($handshake)?),)* Self::Records => false }
+                match self {
+                    $(Self::$name => messages!(@ $($handshake)?),)*
+                    Self::Records => false,
+                }
             }
         }
 

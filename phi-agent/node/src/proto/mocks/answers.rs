@@ -49,7 +49,8 @@ impl Mocks {
         let mock = self.all.get_mut(index)?;
         let (identity, session_token, runs_for) =
             (mock.identity.clone(), SessionToken::default(), age(now));
-        let own_cookie = Cookie::new(SPOKEN, [1; 16]); // the key proves the agent, so one serves all
+        // The key proves the agent, so one cookie serves all mocks.
+        let own_cookie = Cookie::new(SPOKEN, [1; 16]);
         let answer = match message {
             Message::Hello(_) => Message::Challenge(Challenge { cookie: own_cookie }),
             Message::Challenge(Challenge { cookie }) => {
