@@ -423,7 +423,7 @@ fn labels_are_limited() {
 
     let golden = join(&["01 04726f6c65 026462"]);
     let with = |labels: &str| {
-        let (_, message, body) = golden_handshake().swap_remove(2);
+        let (_, message, body) = golden_handshake().swap_remove(3);
         let header = &datagram(message).encode().expect("fits")[..HEADER_LEN];
         let body = unhex(&body.replace(&golden, &join(&[labels])));
         Datagram::decode(&[header, &body[..]].concat())
