@@ -5,7 +5,7 @@
 //! *left*, and the other states are special values of those.
 //!
 //! So this file converts them in one place. Rules ask for an [`Absent`], and `membership::absence`
-//! decides what comes next.
+//! decides what comes next. A member is *present* while it is up or only suspected.
 
 use std::time::Duration;
 

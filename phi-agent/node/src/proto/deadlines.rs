@@ -1,8 +1,8 @@
 //! Provides a set whose entries expire, for rules such as "not again within a second".
 //!
-//! When `web1` has sent its table to `db1`, it must remember that for a moment. With thousands of
-//! members, such notes must neither pile up nor need a timer each. So expired keys are ignored at
-//! once, and removed whenever the set has doubled in size.
+//! When `web1` has sent its table of members to `db1`, it must remember that for a moment. With
+//! thousands of members, such notes must neither pile up nor need a timer each. So expired keys are
+//! ignored at once, and removed whenever the set has doubled in size.
 
 use std::collections::BTreeMap;
 

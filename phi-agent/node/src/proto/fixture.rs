@@ -1,8 +1,8 @@
 //! Builds the lower layers with a few members, for tests that need no `Node`.
 //!
-//! A test of one rule, such as "member 0 answers the pull of member 1", should not have to run
-//! handshakes first. [`layers`] returns a table and a transport in which those are done, and
-//! [`drain`] returns what the rule has sent.
+//! A test of one rule, such as "member 0 sends its table of members when member 1 asks", should not
+//! have to run handshakes first. [`layers`] returns a table and a transport in which those are
+//! done, and [`drain`] returns what the rule has sent.
 
 use std::time::Duration;
 
@@ -19,7 +19,7 @@ use crate::wire::{self, Datagram, Message, Presence, SessionToken};
 
 /// The time at which tests begin. It is far from the origin, so that they can go back in time.
 pub(super) const NOW: Timestamp = Timestamp::from_nanos(1 << 40);
-/// The incarnation in which all members begin.
+/// The incarnation, or version of a member's state, in which all members begin.
 pub(super) const FIRST: Incarnation = Incarnation::of_start(1);
 
 pub(crate) fn id(number: u16) -> NodeId {

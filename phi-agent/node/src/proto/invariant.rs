@@ -1,8 +1,8 @@
 //! Reports a broken invariant: something that must hold in a node after each input.
 //!
 //! If a defect leaves the state of `web1` inconsistent, the wrong verdict may come minutes later,
-//! or only with another seed. So the simulator checks the invariants in every build, and a failure
-//! names the invariant and the member.
+//! or only in a run with other random numbers. So the simulator checks the invariants in every
+//! build, and a failure names the invariant and the member.
 
 use crate::ident::NodeId;
 

@@ -22,8 +22,8 @@ use crate::wire::{Cause, Interval, Labels, Presence, Refusal, Report};
 /// find the cluster again, so a large cluster need not be greeted all at once.
 pub const REMEMBERED_MAX: usize = 64;
 
-/// The most addresses that are used as seeds. Each seed gets hellos forever, so a long list must
-/// not become a flood.
+/// The most addresses that are used as seeds, through which a node joins. Each seed gets hellos,
+/// which begin a handshake, forever, so a long list must not become a flood.
 pub const SEEDS_MAX: usize = 64;
 
 /// The most members whose heartbeats are reported to the driver at a time. Each of their heartbeats

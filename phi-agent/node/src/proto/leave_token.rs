@@ -1,8 +1,9 @@
 //! Makes a graceful leave impossible to forge, and provides the keyed hash for all secrets.
 //!
 //! If a liar could say that `db1` has left, it could hide the crash of `db1`. So each process has a
-//! secret *leave token*, and its session id is a hash of that. `db1` reveals the token when it
-//! leaves, and each member can check it, even if the news comes through others.
+//! secret *leave token*, and its session id, by which the others know that process, is a hash of
+//! that. `db1` reveals the token when it leaves, and each member can check it, even if the news
+//! comes through others.
 
 use hmac::{Hmac, KeyInit, Mac};
 use sha2::{Digest as _, Sha256};

@@ -1,8 +1,8 @@
 //! Draws pseudo-random numbers for jitter and for choosing members, never for secrets.
 //!
-//! If `web1` and `web2` start together, they should not retry in step, or both ask the same helper.
-//! But the simulator must be able to replay a run. So each node draws from this generator, which
-//! always gives the same numbers for the same seed.
+//! If `web1` and `web2` start together, they should not retry in step, or both ask the same member
+//! for help. But the simulator must be able to replay a run. So each node draws from this
+//! generator, which always gives the same numbers for the same seed.
 
 use std::time::Duration;
 

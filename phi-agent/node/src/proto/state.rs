@@ -2,7 +2,8 @@
 //!
 //! `web1` hears from one neighbour that `db1` is down, and from another that it is up. All members
 //! must reach the same result, in whichever order such claims arrive. So each claim names an
-//! incarnation of `db1`, and [`State::yields_to`] decides.
+//! *incarnation* of `db1`: a version number that `db1` raises when it starts, or contradicts a
+//! claim. With that, [`State::yields_to`] decides.
 //!
 //! [`Standing`] and [`Majority`] describe this node itself: whether it reaches the others, and how
 //! many.

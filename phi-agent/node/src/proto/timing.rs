@@ -14,6 +14,18 @@
 //! | lapse | A silence beyond the timeout, which the subject has survived. |
 //! | notice | A message that tells a member that others believe it is gone. |
 //! | helper | A member that probes the subject for an observer. It answers with a *vouch*. |
+//! | vouch | A member's report that it still hears the subject. |
+//! | observer, neighbour | One of the few members that exchange heartbeats with the subject. |
+//! | echo | The part of a heartbeat that confirms the last one in the other direction. |
+//! | verdict | The decision that the subject is down, because most observers accuse it. |
+//! | voter | An observer whose accusation counts, because it is neither accused nor away itself. |
+//! | refutation | A member's announcement that a claim about it is false. |
+//! | φ | How unusual a silence is, judged by the earlier heartbeats. |
+//! | backlog | How long datagrams wait in the socket of an overloaded member. |
+//! | rumor | One piece of news about a member, which members pass on to their neighbours. |
+//! | pull | A request for another member's *table*: its list of all members and their states. |
+//! | hello | The first message of a handshake. It is answered with a *challenge*. |
+//! | seed | A configured address through which a node joins. |
 //!
 //! To see what a length is for, change it here and run its *row*, a scenario of the simulator:
 //!
@@ -209,9 +221,10 @@ pub(crate) const PREFERRED_HELPER_LIFETIME: Permille = Permille(3_000);
 /// How long after its last vouch a helper is asked again if the preferred helper has failed.
 pub(crate) const HELPER_MEMORY: Permille = Permille(10_000);
 
-/// How long a route lasts without news. The member's next observer should still find it.
+/// How long a node remembers, without news, through which member it can reach another one. The
+/// member's next observer should still find it.
 ///
-/// If 10 η: in a tree of 17 members, a new observer reports a healthy member down.
+/// If 10 intervals: in a tree of 17 members, a new observer reports a healthy member down.
 pub(crate) const ROUTE_LIFETIME: Permille = Permille(60_000);
 
 /// Between two requests about one subject that a helper passes on along its route.
@@ -294,21 +307,24 @@ pub(crate) const LEAVE_ANNOUNCEMENT_MAX: Permille = Permille(500);
 /// Between two repetitions of a leave to the members that have not confirmed it.
 pub(crate) const LEAVE_SPACING: Permille = Permille(100);
 
-/// How long beyond the silence timeout a proof of the majority counts.
+/// How long beyond the silence timeout a proof of the majority counts. A proof consists of answers
+/// from more than half of the members.
 pub(crate) const MAJORITY_LEASE: Permille = Permille(9_000);
 
-/// The longest gap in the answers of a helper that its vouch may span. With the default lease of
-/// 12.25 s, this makes the promised 15 s.
+/// The longest gap in the answers of a helper that its vouch may span. By default, a proof counts
+/// for 12.25 s. The sum is the promised 15 s, after which only one side of a partition holds a
+/// majority.
 pub(crate) const HELPER_GAP_MAX: Permille = Permille(2_750);
 
 /// How long a node must hold a majority before it assumes that its table has all members, and that
 /// no partition is still being detected.
 pub(crate) const SETTLING_PERIOD: Permille = Permille(10_000);
 
-/// Between two lookups of the absent members, unless a node is catching up.
+/// Between two questions about what has become of the absent members, unless a node is catching up.
 pub(crate) const LOOKUP_SPACING: Permille = Permille(8_000);
 
-/// How long a node without a settled majority asks in each beat, after its counts last changed.
+/// How long a node without a settled majority asks about its absent members in each interval, after
+/// its counts last changed.
 pub(crate) const CATCH_UP_PERIOD: Permille = Permille(20_000);
 
 /// How long one source must keep reporting a member that does not answer, before it is believed.
@@ -327,5 +343,6 @@ pub(crate) const REASON_EVENT_DELAY_MIN: Permille = Permille(3_000);
 /// accusation instead.
 pub(crate) const HOST_CHECK_LEAD: Permille = Permille(300);
 
-/// The time for the objection of one member to reach the others, before more of them object.
+/// The time for one member's objection, that a host which seems lost still answers it, to reach the
+/// others before more of them object.
 pub(crate) const OBJECTION_STEP: Permille = Permille(50);

@@ -1,9 +1,9 @@
 //! Lists the rules that can delay a verdict, and by how much.
 //!
 //! When `db1` dies, `web1` normally calls it down after 3.25 s. But many rules add time to protect
-//! a healthy member, as after a stall or during a join storm. Each such rule returns a [`Wait`]
-//! with its [`WaitReason`]. So the longest delay can be read from one list, and the log can say
-//! which rule a late verdict is waiting for.
+//! a healthy member, as after its process has run late, or while a whole fleet is joining. Each
+//! such rule returns a [`Wait`] with its [`WaitReason`]. So the longest delay can be read from one
+//! list, and the log can say which rule a late verdict is waiting for.
 
 use std::time::Duration;
 

@@ -3,8 +3,8 @@
 //! `web1` observes `db1`, whose heartbeats stop. `web1` accuses it only when two things hold:
 //!
 //! - The silence timeout, or *patience*, has passed. It follows from the tolerated pause.
-//! - φ has reached the threshold. A model computes φ from the earlier heartbeats of `db1`, so that
-//!   a bad link gets more time.
+//! - φ has reached the threshold. φ says how unusual the silence is. A model computes it from the
+//!   earlier heartbeats of `db1`, so that a bad link gets more time.
 //!
 //! Lengths that are not set are multiples of the interval that the *subject*, here `db1`, promises.
 
@@ -17,7 +17,7 @@ use super::{Arrivals, NodeConfigError};
 use crate::proto::timing;
 use crate::wire::{INTERVAL_MAX, INTERVAL_MIN, Interval};
 
-/// The packet loss of a link that is no finding by default, in millionths: 0.1 %.
+/// The packet loss of a link that is not reported as a fault by default, in millionths: 0.1 %.
 const NORMAL_LOSS_PPM: u32 = 1_000;
 
 /// The most loss that can count as normal, in millionths: 10 %. It also limits what another member
@@ -49,8 +49,8 @@ const TOLERATED_INTERVALS: u32 = 2;
 /// pause can begin one interval after the last heartbeat. The fifth quarter is for normal delays.
 const PATIENCE_QUARTERS: u32 = 5;
 
-/// How much longer than the silence timeout φ can hold back a verdict, in quarters of an interval.
-/// The calibrated model must be exact for that long.
+/// How much longer than the silence timeout φ can hold back the verdict that a member is down, in
+/// quarters of an interval. The calibrated model must be exact for that long.
 const PHI_WAIT_QUARTERS: u32 = 7;
 
 const DAY: Duration = Duration::from_hours(24);

@@ -1,8 +1,9 @@
 //! Holds the parameters of a node, and checks each when it is set.
 //!
-//! If the settings of `web1` ask for three observers, or a heartbeat every millisecond, its
-//! operator should get an error at the start. So these types refuse values that are out of range,
-//! and the protocol can use any [`Config`] without further checks.
+//! If the settings of `web1` ask for an odd number of *observers*, the members that watch each
+//! member, or for a heartbeat every millisecond, its operator should get an error at the start. So
+//! these types refuse values that are out of range, and the protocol can use any [`Config`] without
+//! further checks.
 //!
 //! - [`detection`] and [`model`] say when a silence counts, and [`profile`] has presets for that.
 //! - [`safeguard`] and [`size_limit`] let the simulator switch rules off, and shrink limits.
@@ -40,7 +41,7 @@ pub const CLUSTER_DEFAULT: &str = "phi";
 pub struct Observers(usize);
 
 impl Observers {
-    /// One ring: the members before and after the subject watch it.
+    /// The members are ordered on one ring, and each is watched by those before and after it.
     pub const MIN: usize = 2;
 
     /// Eight rings. More observers cost traffic and find a death no sooner.
@@ -76,7 +77,8 @@ impl Default for Observers {
 /// attacker can run thousands of processes on one host, and they must not outvote the members.
 pub const MEMBERS_PER_ADDRESS: usize = 8;
 
-/// How long a member that is down or left stays in the list, unless the operator sets another time.
+/// How long a member that is down or left stays in the list of members, unless the operator sets
+/// another time.
 pub const FORGET_AFTER: Duration = Duration::from_hours(72);
 
 /// The most members that a node keeps in its table: 1 to 10,000.

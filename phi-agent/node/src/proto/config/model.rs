@@ -1,8 +1,8 @@
 //! Lets the settings choose the model that computes φ for a member.
 //!
 //! `web1` keeps a model of the gaps between the heartbeats of `db1`, to tell how unusual a silence
-//! is. A detector of `phi-core` takes its model as a type parameter, but the settings choose it at
-//! run time. So [`Arrivals`] wraps both models, and passes each call on.
+//! is. That measure is φ. A detector of `phi-core` takes its model as a type parameter, but the
+//! settings choose it at run time. So [`Arrivals`] wraps both models, and passes each call on.
 
 use phi_core::model::{Model, Nanos};
 use phi_core::ported::Normal;

@@ -1,4 +1,5 @@
-//! Offers presets for three kinds of network. A profile sets the interval and the tolerated pause.
+//! Offers presets for three kinds of network. A profile sets the heartbeat interval and the
+//! tolerated pause.
 //!
 //! A silence of three seconds is alarming between `web1` and `web2` in one rack, but can be normal
 //! between two continents. An operator should not have to tune each timeout for that. Nearly all

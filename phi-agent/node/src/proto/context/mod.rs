@@ -1,9 +1,9 @@
-//! Holds what all layers above the table share, which they get as `cx`.
+//! Holds what all layers above the table of members share, which they get as `cx`.
 //!
 //! Suppose that `web1` finds a heartbeat of `db1` overdue. The code that decides this needs the
-//! time, must set a timer and send a probe, and should know whether `web1` itself has just stalled.
-//! It may use no clock or socket, because it must run in the simulator too. [`Context`] gives it
-//! all of that:
+//! time, must set a timer and send a probe, and should know whether `web1` itself has just
+//! *stalled*, or run late. It may use no clock or socket, because it must run in the simulator too.
+//! [`Context`] gives it all of that:
 //!
 //! | module | what it holds |
 //! |---|---|

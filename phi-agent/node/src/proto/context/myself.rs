@@ -1,7 +1,8 @@
 //! Keeps this node's identity, and answers claims about it.
 //!
 //! After a partition, `db1` hears that the others have declared it down. It must be able to
-//! overrule that everywhere, so it *refutes* the claim with a higher incarnation.
+//! overrule that everywhere, so it *refutes* the claim with a higher incarnation. That is the
+//! version number of its state, and the highest one wins.
 //!
 //! If `db1` was restored from an old disk, the others even know a later start of it than it does.
 //! It then *steps over* that start: it continues with the next one. So no lie and no damaged

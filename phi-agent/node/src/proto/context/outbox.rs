@@ -1,8 +1,9 @@
-//! Queues everything that leaves the node: datagrams, events, and requests to the driver.
+//! Queues everything that leaves the node: datagrams, events, and requests to the *driver*, the
+//! program that does its IO.
 //!
 //! One heartbeat can make `web1` send several datagrams and report that `db1` is back. The protocol
 //! does no IO, so it puts all of that into the [`Outbox`], in order. The driver must take it all
-//! before the next input. The outbox also seals the datagrams, numbers the events and keeps the
+//! before the next input. The outbox also encrypts the datagrams, numbers the events and keeps the
 //! counters.
 
 use std::borrow::Cow;

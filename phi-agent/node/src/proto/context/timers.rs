@@ -1,8 +1,10 @@
-//! Keeps all deadlines of a node, so that its driver needs only one timer.
+//! Keeps all deadlines of a node, so that its *driver*, the program around it, needs only one
+//! timer.
 //!
-//! `web1` must send its next heartbeat, judge `db1` if nothing arrives, and repeat a hello to its
-//! seed, each at another time. Each such task is a [`Timer`] with at most one deadline, so setting
-//! it again replaces the old one. The driver wakes the node for the earliest.
+//! `web1` must send its next heartbeat, judge `db1` if nothing arrives, and try again to join
+//! through a configured address, each at another time. Each such task is a [`Timer`] with at most
+//! one deadline, so setting it again replaces the old one. The driver wakes the node for the
+//! earliest.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! Records what each open verdict is waiting for. This only explains: no decision reads it.
+//! Records why a member is not declared down yet. This only explains: no decision reads it.
 //!
 //! If `web1` takes nine seconds to call `db1` down, a maintainer wants to know which rule has
 //! delayed that. So each rule notes its [`Wait`] here, and the debug log and the simulator show the

@@ -2,8 +2,10 @@
 //!
 //! Suppose that `web1` gets no answer from `db1`. Either `db1` is dead, or only their link is
 //! broken, and `web1` cannot tell which. So it sends an *accusation* to `db1` and to the other
-//! observers of `db1`. If `web2` still hears `db1`, it says so in a *vouch*, and `web1` withdraws
-//! the accusation. In the diagram, η is the heartbeat interval.
+//! *observers* of `db1`, the few members that watch it. If `web2` still hears `db1`, it says so in
+//! a *vouch*, and `web1` withdraws the accusation. In the diagram, η is the heartbeat interval, and
+//! the subject is `db1`. If it is alive, it overrules the accusation with a higher *incarnation*,
+//! the version number of its state.
 //!
 //! ```text
 //!  accuser ── accusation(round) ──▶ subject    ──▶ refutes with a higher incarnation

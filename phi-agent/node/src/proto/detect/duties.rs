@@ -1,9 +1,9 @@
 //! Chooses the members that this node watches.
 //!
-//! Normally, `web1` watches only its neighbours on the rings. But if `db1` dies together with its
-//! observers, as when a rack loses power, no member is left to accuse it. So while those observers
-//! are suspected or do not answer, the next members on the rings *take over*, and watch `db1` for a
-//! while.
+//! Normally, `web1` watches only its neighbours on the *rings*, the circular orders of all members.
+//! But if `db1` dies together with its *observers*, the members that watch it, as when a rack loses
+//! power, no member is left to accuse it. So while those observers are suspected or do not answer,
+//! the next members on the rings *take over*, and watch `db1` for a while.
 
 use std::time::Duration;
 

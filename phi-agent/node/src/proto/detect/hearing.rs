@@ -5,7 +5,8 @@
 //! echoes one from `web1`, shows that `db1` hears `web1`. This module records both.
 //!
 //! It also makes this node a *helper*. If `web2` cannot reach `db1`, it sends a relay request to
-//! `web1`. `web1` then probes `db1`, and vouches for it to `web2` when the ack arrives.
+//! `web1`. `web1` then probes `db1`, and when the ack arrives, it *vouches* for `db1`: it tells
+//! `web2` that it still hears `db1`.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

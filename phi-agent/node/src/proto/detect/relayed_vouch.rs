@@ -1,16 +1,18 @@
 //! Passes a vouch back over several helpers, when no single helper reaches both ends.
 //!
-//! Suppose that two sites keep only the link between `a1` and `b1`, and that `a2` observes `b2`.
-//! `a2` asks `a1` to probe `b2`, and `a1` passes that request on to `b1`. The vouch of `b1` must
-//! then travel back the same way, or `a2` would accuse a healthy member.
+//! Suppose that two sites keep only the link between `a1` and `b1`, and that `a2` watches `b2`.
+//! `a2` asks a *helper*, `a1`, to probe `b2`, and `a1` passes that request on to `b1`. The *vouch*
+//! of `b1`, its report that it still hears `b2`, must then travel back the same way, or `a2` would
+//! accuse a healthy member.
 //!
 //! ```text
 //!  observer ── relay ──▶ helper ── relay ──▶ helper ── probe ──▶ subject
 //!           ◀─ relayed ─        ◀─ vouch ──         ◀─ ack ───
 //! ```
 //!
-//! A relayed vouch ends a suspicion, as a direct vouch does. But it never counts for the majority,
-//! because that proof needs a bound on the age of each answer, and each hop loosens the bound.
+//! A relayed vouch ends a suspicion, as a direct vouch does. But it never counts as an answer when
+//! a node proves that it reaches most members. That proof needs a bound on the age of each answer,
+//! and each hop loosens the bound.
 
 use super::accuse;
 use super::relays::Relays;

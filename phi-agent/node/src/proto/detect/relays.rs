@@ -1,7 +1,8 @@
 //! Remembers which members wait for the result of this node's probes.
 //!
 //! If `web1` cannot reach `db1`, it asks this node to probe `db1`. When the ack of `db1` arrives,
-//! this node must know that `web1` wants a vouch. One ack serves all members that have asked.
+//! this node must know that `web1` wants a *vouch*: a report that this node still hears `db1`. One
+//! ack serves all members that have asked.
 
 use std::collections::BTreeMap;
 
@@ -14,8 +15,8 @@ use crate::proto::stats::DropReason;
 /// requests can use. A request about a further member is dropped as `Busy`.
 const SUBJECTS_MAX: usize = 64;
 
-/// Members that can wait for the answer of one subject. It bounds memory, and the number of vouches
-/// that one ack causes. A further request is dropped as `Busy`.
+/// Members that can wait for the answer of one probed member. It bounds memory, and the number of
+/// vouches that one ack causes. A further request is dropped as `Busy`.
 const ASKERS_MAX: usize = 16;
 
 /// Members that wait for an answer, by subject.

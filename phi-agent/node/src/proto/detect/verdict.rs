@@ -1,8 +1,9 @@
 //! Counts the accusations of a member, and makes it suspect, down, or up again.
 //!
 //! If `web1` accuses `db1`, the fault may be in the link of `web1`. So one accusation makes `db1`
-//! only suspect. It is down when more than half of its *voters* accuse it. These are its observers
-//! that are neither accused nor away themselves.
+//! only suspect. It is down when more than half of its *voters* accuse it. These are the few
+//! members that watch it, its *observers*, unless they are accused or away themselves. If `db1` is
+//! alive, it *refutes* the claim with a higher *incarnation*, the version number of its state.
 //!
 //! ```text
 //!            one observer accuses        more than half of the voters accuse
@@ -32,9 +33,10 @@ use crate::proto::wait::Step;
 use crate::proto::watch::Accusing;
 use crate::wire::Grounds;
 
-/// How long a process that only one member reports gets to answer this node's hellos. After that,
-/// this node agrees with an accusation of that process. It must outlast the 5 s between two hellos
-/// to a seed. An accuser also waits at least this long before it decides alone.
+/// How long a process that only one member reports gets to answer this node's hellos, which begin a
+/// handshake. After that, this node agrees with an accusation of that process. It must outlast the
+/// 5 s between two hellos to a *seed*, a configured address for joining. An accuser also waits at
+/// least this long before it decides alone.
 pub(super) const HANDSHAKE_WAIT: Duration = Duration::from_secs(10);
 
 /// Counts the accusations of `id` again, because one has expired or a wait has ended.

@@ -2,8 +2,9 @@
 //!
 //! `db1` is down. If its host refuses datagrams, only the agent has ended, and its servers may
 //! still work. If the host is silent, they are probably gone too. That can change after the
-//! verdict: the host may be switched off later, or boot without its agent. No verdict depends on
-//! the cause, but the list to route by does.
+//! verdict: the host may be switched off later, or boot without its agent. The verdict, that `db1`
+//! is down, does not depend on the cause. But the list of servers to which proxies send requests
+//! does.
 
 use std::time::Duration;
 

@@ -1,11 +1,12 @@
 //! Finds out whether only the agent of a silent member hangs, or its whole host is gone.
 //!
 //! `db1` is silent, and its port does not refuse datagrams. Its agent may be frozen while its
-//! servers still work, or the host may be dead. So before `web1` accuses `db1`, it asks its driver
-//! to check whether that host answers.
+//! servers still work, or the host may be dead. So before `web1` accuses `db1`, it asks its
+//! *driver*, the program that does its IO, to check whether that host answers.
 //!
-//! No verdict depends on the answer. But only if the host answers can its servers return to a list
-//! in which too few remain.
+//! The answer does not decide whether `db1` is down. It matters for the list of servers to which
+//! proxies send requests. If fewer than half of a service's servers would remain there, phi adds
+//! those whose agent is silent, but only if their host answers.
 
 use std::net::SocketAddr;
 

@@ -1,7 +1,8 @@
 //! Explains why a member is down, and what its observers see. No verdict depends on this layer.
 //!
 //! "`db1` is down" does not tell an operator whether to restart an agent or to look for a dead
-//! host.
+//! host. Its *observers*, the few members that watch it, know more. It may also be *deaf*: it sends
+//! heartbeats, but answers nothing.
 //!
 //! | module | the question that it answers |
 //! |---|---|

@@ -1,8 +1,9 @@
 //! Asks the observers of a member what they see, and answers such questions.
 //!
-//! An operator on `web1` wants to know when `db7` was last heard, and what its φ is. `web1` does
-//! not watch `db7`, and so has neither. It sends a *query* to each observer of `db7`, and passes
-//! their *reports* on to the driver.
+//! An operator on `web1` wants to know when `db7` was last heard, and its φ, which says how unusual
+//! that silence is. `web1` does not watch `db7`, and so has neither. It sends a *query* to each
+//! *observer*, a member that does watch `db7`, and passes their *reports* on to the *driver*, the
+//! program around this node.
 
 use super::questions::Questions;
 use crate::ident::NodeId;

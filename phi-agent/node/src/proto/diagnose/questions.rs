@@ -1,7 +1,8 @@
 //! Remembers the queries that this node has sent, so that it accepts only one answer to each.
 //!
-//! `web1` asks `web2` what it sees of `db7`, and passes the answer on to the driver. Without this
-//! list, any member could flood the driver with reports that `web1` never asked for.
+//! `web1` asks `web2` what it sees of `db7`, and passes the answer on to the *driver*, the program
+//! around this node. Without this list, any member could flood the driver with reports that `web1`
+//! never asked for.
 
 use std::time::Duration;
 
@@ -12,8 +13,8 @@ use crate::ident::NodeId;
 /// How long an answer may take. After that, the question is dropped and makes room for another.
 const ANSWER_WAIT: Duration = Duration::from_secs(1);
 
-/// The most questions within [`ANSWER_WAIT`]. A person asks only a few observers, but a program may
-/// ask about all members, which must not flood the network.
+/// The most questions within [`ANSWER_WAIT`]. A person asks only the few members that watch one
+/// host, but a program may ask about all members, which must not flood the network.
 const QUESTIONS_MAX: usize = 256;
 
 /// The questions of the last second.

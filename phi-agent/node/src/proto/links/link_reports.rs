@@ -1,9 +1,10 @@
 //! Collects the faults that this node sees, and decides when to write them into its record.
 //!
 //! Suppose that `web1` gets nothing from its neighbour `db1`, while others still hear `db1`. All
-//! members must learn of that to find the cause, so `web1` writes a *link report* into its record.
-//! It does the same for loss, slowness, unanswered probes and its own stalls. But each new record
-//! goes to all members, so a bad network must not cause many of them.
+//! members must learn of that to find the cause, so `web1` writes a *link report* into its
+//! *record*, the data that it publishes about itself. It does the same for loss, slowness,
+//! unanswered probes and its own *stalls*, the times when it ran late. But each new record goes to
+//! all members, so a bad network must not cause many of them.
 //!
 //! A link report is repeated while its fault shows, and is never withdrawn: readers know its age.
 //! So the traffic ends with the fault.
@@ -27,7 +28,8 @@ use crate::wire::link_report::{
 };
 
 /// Members that report faults at one time. Further ones keep quiet, so that the traffic is bounded
-/// in a cluster of any size.
+/// in a cluster of any size. Only the simulator uses `shrunk`, so that a few dozen members behave
+/// like hundreds.
 const REPORTERS_MAX: SizeLimit = SizeLimit { usual: CROWD, shrunk: 6 };
 /// The least time since the last record before a new fault causes another one. Faults that appear
 /// together then share one record.
@@ -36,8 +38,8 @@ const NEWS_SPACING: Duration = Duration::from_secs(10);
 /// [`CURRENT`], after which readers take a fault to be over.
 const REPEAT_SPACING: Duration = Duration::from_secs(20);
 /// The time scale of link reports, even if the heartbeat interval is shorter. It is the least time
-/// between two rounds, the least interval in which silence is measured, and the shortest stall that
-/// is reported.
+/// between two rounds of looking for faults, the least interval in which silence is measured, and
+/// the shortest stall that is reported.
 const SECOND: Duration = Duration::from_secs(1);
 /// Intervals of silence after which the link from a live neighbour counts as cut. The second number
 /// is for a link that has lost heartbeats lately, whose silence may only be more loss.

@@ -2,8 +2,8 @@
 //!
 //! Suppose that the link from `db1` to `web1` loses a fifth of its packets. No member goes down,
 //! but an operator should hear of it. `web1` alone cannot tell whose fault it is. So each member
-//! publishes *link reports* about what it sees, and the module `findings` reads those of all
-//! members, and names the cause.
+//! publishes *link reports* about what it sees in its *record*, the data about itself that all
+//! members get. The module `findings` reads those of all members, and names the cause.
 //!
 //! Heartbeats test the links to the neighbours, and [`probes`] of random other members test the
 //! rest. [`link_reports`] collects the results. The work runs in *rounds*: one per heartbeat

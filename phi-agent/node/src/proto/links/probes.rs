@@ -1,9 +1,10 @@
 //! Finds broken links to members that are not neighbours.
 //!
-//! Heartbeats test only the links to neighbours. If a firewall separates `web1` from `db7` and they
-//! are not neighbours, no heartbeat goes missing. So `web1` probes random members, and reports a
-//! link as cut if its probes stay unanswered. Such reports feed the findings, and never take a
-//! member down.
+//! Heartbeats test only the links to *neighbours*, the few members that exchange them with this
+//! node. If a firewall separates `web1` from `db7` and they are not neighbours, no heartbeat goes
+//! missing. So `web1` probes random members, and reports a link as cut if its probes stay
+//! unanswered. Such reports never take a member down. They only serve to tell the operator which
+//! host or link is at fault.
 //!
 //! The work runs in *rounds*: one per heartbeat interval, and at most about one a second.
 

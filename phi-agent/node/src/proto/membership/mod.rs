@@ -11,7 +11,8 @@
 //! | [`majority`] | Does `web1` still reach most members? |
 //! | [`commit`] | What follows from a change: which timers, rumors and events? |
 //!
-//! This layer owns the table. Higher layers change a state only through [`Membership::apply`].
+//! This layer owns the *table*, the list of all members and their states. Higher layers change a
+//! state only through [`Membership::apply`].
 
 pub(crate) mod absence;
 pub(crate) mod admission;

@@ -1,9 +1,9 @@
 //! Answers the datagrams of the real agent, as the mock member that each is sent to.
 //!
 //! If the agent on `web1` probes `mock-00007` and gets no answer, it accuses that mock, and the
-//! test no longer measures a healthy cluster. So the mocks answer handshakes, probes and pulls as
-//! real members would. They ignore the agent's gossip, because they share one table that is always
-//! right.
+//! test no longer measures a healthy cluster. So the mocks answer handshakes, probes and requests
+//! for their table of members as real members would. They ignore the agent's gossip, because they
+//! share one table that is always right.
 
 use std::net::{Ipv4Addr, SocketAddr};
 

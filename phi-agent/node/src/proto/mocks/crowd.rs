@@ -2,8 +2,8 @@
 //!
 //! When the real agent on `web1` joins a cluster of 10,000, each member says hello to it, and its
 //! neighbours send it heartbeats and gossip. [`Mocks`] does the same for all its members. A test
-//! can also kill some mocks, warn of one or change a record, to measure what such news costs the
-//! agent.
+//! can also kill some mocks, announce that one has gone silent, or change the data that one
+//! publishes, to measure what such news costs the agent.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -28,7 +28,8 @@ use crate::wire::{
 };
 
 /// The least time from the death of a mock to the verdict of the other mocks. It stands for the
-/// silence timeout of real observers. The verdicts on many mocks are spread over one more interval.
+/// time for which real members would wait before they call it down. The verdicts on many mocks are
+/// spread over one more interval.
 const VERDICT_DELAY_MIN: Duration = Duration::from_millis(2_250);
 
 /// A cluster that has formed, for one real agent to join.

@@ -1,8 +1,8 @@
 //! Holds one mock member: who it is, and how far its handshake with the real agent has come.
 //!
 //! The agent under test, say `web1`, must take `mock-00007` for a real member that has been running
-//! for a while. So each mock has an id, an address and a session of its own, and builds the
-//! heartbeats and table entries that a real member would.
+//! for a while. So each mock has an id, an address and a *session* (the id of its process) of its
+//! own, and builds the heartbeats and table entries that a real member would.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -19,7 +19,8 @@ use crate::wire::{
 
 /// The heartbeat interval of all mocks, which is the agent's default.
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
-/// The incarnation of all mocks, which never restart or refute.
+/// The version number of each mock's state. It is fixed, because mocks never restart or contradict
+/// a claim.
 pub(super) const INCARNATION: Incarnation = Incarnation::of_start(1);
 
 /// The address of the first mock. The others follow it, so an address gives the index of its mock.

@@ -4,20 +4,22 @@
 //! If `web1` left permanently, the containers and the other hosts would keep counting each other as
 //! down. So one group must leave before `web1` does.
 //!
-//! `web1` itself reaches both groups, and cannot see the gap. So each member names in its record
-//! the members that it knows from only one source. `web1` learns of the gap from those records, but
-//! cannot tell which group should stay.
+//! `web1` itself reaches both groups, and cannot see the gap. So each member names in its *record*,
+//! the data that it publishes about itself, its *single-source* members: those that it does not
+//! reach, and knows from the reports of only one other member. `web1` learns of the gap from those
+//! records, but cannot tell which group should stay.
 
 use super::Node;
 use crate::proto::send::greeting::storm;
 use crate::proto::table::Member;
 use crate::wire::List;
 
-/// The fewest beats between two updates of the single-source members in this node's record. Each
-/// change sends a record to all members, and many members can change at once.
+/// The fewest *beats*, or heartbeat intervals, between two updates of the single-source members in
+/// this node's record. Each change sends a record to all members, and many members can change at
+/// once.
 const BEATS_BETWEEN_UPDATES_MIN: u64 = 5;
-/// An update walks the whole table. So each so many members add one beat to the time between two
-/// updates, which keeps the work per beat small in a large cluster.
+/// The time between two updates grows by one beat for every 100 members. An update walks the whole
+/// table of members, so this keeps the work per beat small in a large cluster.
 const MEMBERS_PER_EXTRA_BEAT: u64 = 100;
 
 impl Node {

@@ -1,8 +1,8 @@
 //! Lets the simulator ask a node whether its invariants hold, and what it waits for.
 //!
-//! If `web1` lists `db1` as suspect and has lost the timer that counts the votes, `db1` stays
-//! suspect forever. A simulated run would show that only much later, as a missing verdict. These
-//! checks show it at the input that has caused it.
+//! If `web1` lists `db1` as suspect and has lost the timer that counts the accusations against it,
+//! `db1` stays suspect forever. A simulated run would show that only much later, when `db1` is
+//! never declared down. These checks show it at the input that has caused it.
 
 use phi_core::Timestamp;
 

@@ -21,7 +21,7 @@ use crate::proto::send::repair::sync;
 use crate::proto::session::sealing;
 
 /// How long a judgement or news is postponed, while earlier datagrams are unread or after a burst.
-/// It is short, because it adds to the time of a verdict.
+/// It is short, because it adds to the time until a dead member is declared down.
 const POSTPONE_BY: Duration = Duration::from_millis(10);
 /// Outputs for one input, on top of one for each member, after which further judgements are
 /// postponed. Many judgements at once, as after a partition, would overrun the receivers.

@@ -1,7 +1,8 @@
 //! Writes this node's own record: what it says, when it is written, and with which version.
 //!
-//! Each record of `web1` goes to all members, so a service that flaps must not cause one for each
-//! change. Changes therefore go into a *draft*, which is written at a limited rate.
+//! A *record* is the data that `web1` publishes about itself, such as its services. Each new one
+//! goes to all members, so a service that flaps must not cause one for each change. Changes
+//! therefore go into a *draft*, which is written at a limited rate.
 //!
 //! The highest version wins everywhere. If other members hold a higher one in the name of `web1`,
 //! from an earlier process or a forger, the next record must exceed that *rival*.

@@ -1,8 +1,9 @@
 //! Packs records into full datagrams, and joins the chunks of long records again.
 //!
-//! The record of `web1` with dozens of services does not fit into one datagram, so it is split into
-//! *chunks*. Most other records are tiny and equal, and a joining member needs all of them. So many
-//! chunks share a datagram, and equal records share one chunk that lists their owners.
+//! A *record* is the data that a member publishes about itself. That of `web1` with dozens of
+//! services does not fit into one datagram, so it is split into *chunks*. Most other records are
+//! tiny and equal, and a joining member needs all of them. So many chunks share a datagram, and
+//! equal records share one chunk that lists their owners.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -16,7 +17,7 @@ const DATAGRAM_ROOM_BYTES: usize = 1_120;
 /// What a chunk and its age take in a datagram, apart from its owners and its content.
 const CHUNK_OVERHEAD_BYTES: usize = 7;
 /// The most datagrams of one answer, or for one neighbour at a time. It limits the burst that the
-/// receiver must read. Repair brings the rest.
+/// receiver must read. The receiver asks for the rest later, when it notices that it lacks records.
 const DATAGRAMS_MAX: usize = 12;
 /// The most records that wait for further chunks. Those may never come, so this bounds the memory.
 /// A further record replaces the oldest.

@@ -1,7 +1,9 @@
 //! Answers for the records of [mock members](crate::proto::mocks).
 //!
 //! To test one real agent in a large cluster, mocks play all other members. The agent expects each
-//! of them to acknowledge its news and to answer its pulls. All mocks share one store for that.
+//! of them to acknowledge the new *records* that it sends, the data that members publish about
+//! themselves. It also expects answers to its *pulls*, or requests for records. All mocks share one
+//! store for that.
 
 use std::time::Duration;
 
@@ -17,7 +19,7 @@ use crate::proto::table::digest::Parts;
 use crate::wire::record::{Content, Packet, Version};
 
 /// The least time between two pulls of the agent's record. Without it, each packet of the agent
-/// would cause a pull while the digests differ.
+/// would cause a pull while its hash of all records differs from that of the mocks.
 const PULL_SPACING: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]

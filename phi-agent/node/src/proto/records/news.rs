@@ -1,9 +1,10 @@
 //! Sends records to one member, so that changing values never take the budget of an alarm.
 //!
-//! A program with an embedded member on `web1` may publish new values all the time. If those
-//! records used up the bytes that a node may send, the failure of a service on `db1` would have to
-//! wait. So records with values and without a fresh alarm, the *bulk*, go last and have a budget of
-//! their own.
+//! A *record* is the data that a member publishes about itself. A program with an embedded member
+//! on `web1` may put new *values*, key-value pairs of its own, into its record all the time. If
+//! those records used up the bytes that a node may send, an *alarm*, such as the failure of a
+//! service on `db1`, would have to wait. So records with values and without a fresh alarm, the
+//! *bulk*, go last and have a budget of their own.
 
 use std::collections::BTreeSet;
 

@@ -1,16 +1,17 @@
 //! Saves the services of other hosts, so that their alarms survive a restart of all agents.
 //!
-//! `db3` is dead, and then all other agents restart. No running member has the record of `db3` any
-//! more, so the alarms for its services would end. So each agent saves an *inventory* of each other
-//! host: the names, ports and states of its services.
+//! `db3` is dead, and then all other agents restart. No running member has the *record* of `db3`
+//! any more, the data that `db3` has published about itself, so the alarms for its services would
+//! end. So each agent saves an *inventory* of each other host: the names, ports and states of its
+//! services.
 //!
 //! The disk is the last resort: a saved inventory counts only for an absent member, and only after
 //! the search among the neighbours has ended. It is then passed on like any other record.
 //!
 //! `db3` may have changed since its inventory was saved, so the record is marked as
 //! [recalled](Content::is_recalled): it raises alarms and lists servers, but is never evidence for
-//! *failed*. That holds even if the owner was down at the time, because it may have returned while
-//! this host was off.
+//! the state *failed*, which can start a failover. That holds even if the owner was down at the
+//! time, because it may have returned while this host was off.
 
 use std::collections::BTreeMap;
 

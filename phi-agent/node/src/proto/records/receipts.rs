@@ -1,7 +1,8 @@
 //! Tracks which members hold the newest record of this node.
 //!
-//! When `db1` stops for maintenance, only its last record says that this is planned. If no other
-//! member has that record, the others call its services failed. So `db1` waits for a *receipt*
+//! When `db1` stops for maintenance, only its last *record*, the data that it publishes about
+//! itself, says that this is planned. If no other member has that record, the others call its
+//! services failed. So `db1` waits for a *receipt*, a member's acknowledgement of that record,
 //! before it ends.
 
 use std::collections::BTreeMap;

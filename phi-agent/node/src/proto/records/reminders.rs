@@ -2,8 +2,8 @@
 //!
 //! `db1` reboots during a maintenance. Its disk may have lost the last write, and with it a service
 //! or an alarm. Its wall clock may be wrong, so it cannot tell how much of the maintenance is left.
-//! But its observer `web1` still has the old record, and has counted the time. So `web1` sends both
-//! to the new process, as a *reminder*.
+//! But its neighbour `web1` still has the old *record*, the data that `db1` has published about
+//! itself, and has counted the time. So `web1` sends both to the new process, as a *reminder*.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

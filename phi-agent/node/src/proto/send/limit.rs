@@ -1,7 +1,7 @@
 //! Names the actions that this node repeats for one member only after a pause.
 //!
-//! If `web1` answered each request of `db1` for its table, a faulty or lying `db1` could make it
-//! send at network speed. So before such an action, `web1` calls
+//! If `web1` answered each request of `db1` for its table of members, a faulty or lying `db1` could
+//! make it send at network speed. So before such an action, `web1` calls
 //! [`Transport::may`](super::Transport::may) with a [`Limit`], the member and the length of the
 //! pause.
 

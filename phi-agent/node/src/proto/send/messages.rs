@@ -1,9 +1,10 @@
 //! Builds one message for one member, and sends it at once.
 //!
 //! A layer that wants to probe `db1` knows only its id. The functions here add the rest: this
-//! node's incarnation, and the address, key and session token for `db1`. If `db1` has not completed
-//! a handshake with this node, it could not accept the message. The message is then dropped, and
-//! `db1` gets a hello in its place.
+//! node's *incarnation* (the version of its state), the address and the key for `db1`, and the
+//! token from their handshake. If `db1` has not completed a handshake with this node, it could not
+//! accept the message. The message is then dropped, and `db1` gets a *hello* in its place, which
+//! begins a handshake.
 
 use phi_core::Timestamp;
 
@@ -19,8 +20,9 @@ use crate::wire::{
     Gossip, Leave, Message, Probe, Query, Relay, Rumor, Rumors, Span, WireState, fit_rumors,
 };
 
-/// The bytes for the list of members on a page, or for the rumors in one gossip message. That is
-/// what remains of a datagram without its header, its seal, and the fields before the list.
+/// The bytes for the list of members in one datagram of a table, or for the pieces of news in one
+/// gossip message. That is what remains of a datagram without its header, what encryption adds, and
+/// the fields before the list.
 pub(crate) const LIST_BYTES: usize = 1_120;
 
 /// Sends a message to a member. Before their handshake, the member gets a hello instead.

@@ -1,7 +1,9 @@
 //! Decides what this node sends, to which address, and how fast. This layer only reads the table.
 //!
 //! The layers above say what they need, such as "tell all members that `db1` is down". With 1,000
-//! members, sending all of that at once would overflow the sockets of the receivers.
+//! members, sending all of that at once would overflow the sockets of the receivers. A *hello*
+//! begins a handshake, a *seed* is a configured address for joining, and a *table* lists all
+//! members and their states.
 //!
 //! | module | what it does |
 //! |---|---|

@@ -3,7 +3,8 @@
 //! `web1` is behind NAT and advertises a public address, but its operator has forgotten to map the
 //! port. `web1` cannot test that itself, because NAT may treat it differently from other hosts. So
 //! it asks the members to try, until one of them reaches it there. If all fail, it warns the
-//! operator. No rule depends on the result.
+//! operator. No rule depends on the result. A try is a *Hello*, which begins a handshake, and
+//! `web1` answers it with a *Challenge*.
 //!
 //! ```text
 //!  this node                          member
@@ -27,8 +28,8 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 use crate::wire::path::PathNote;
 
-/// The members that are asked in one beat while the result is open. All must try before this node
-/// warns, but a large cluster must not be asked at once.
+/// The members that are asked in one *beat*, or heartbeat interval, while the result is open. All
+/// must try before this node warns, but a large cluster must not be asked at once.
 const MEMBERS_ASKED_PER_BEAT: usize = 4;
 
 /// The Hellos that must have failed in all before this node warns. A small cluster has few members,

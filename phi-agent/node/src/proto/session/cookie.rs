@@ -1,8 +1,8 @@
 //! Makes the cookies that let a sender prove its address, and that cost no memory until it does.
 //!
-//! `db1` gets a Hello from the address of `web3`, which may be forged. If `db1` stored anything for
-//! it, a flood of Hellos would use up its memory. So it answers with a cookie that it can compute
-//! again when the cookie comes back:
+//! `db1` gets a Hello, the first message of a handshake, from the address of `web3`, which may be
+//! forged. If `db1` stored anything for it, a flood of Hellos would use up its memory. So it
+//! answers with a cookie that it can compute again when the cookie comes back:
 //!
 //! ```text
 //! cookie = own versions ‖ 80 bits of HMAC-SHA256(secret, address ‖ session ‖ time slot)

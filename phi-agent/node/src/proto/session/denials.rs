@@ -4,8 +4,8 @@
 //! refuses the handshake of `web4`. That is a *denial*, and `web4` should then take a new id.
 //!
 //! But one liar must not make a member give up its identity. So two hosts must deny it, unless no
-//! neighbour accepts this node. If some members accept each process, the one with the lower session
-//! keeps the id.
+//! neighbour accepts this node. If some members accept each process, the one with the lower
+//! *session*, the number that identifies a process, keeps the id.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;
@@ -13,8 +13,8 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// How long a denial counts. It must last until the next one, and hellos to a seed are up to 5.75 s
-/// apart.
+/// How long a denial counts. It must last until the next one, and the attempts to join through a
+/// configured address are up to 5.75 s apart.
 const DENIAL_LIFETIME: Duration = Duration::from_secs(7);
 
 /// How long a single host must keep denying before this node believes it, if no neighbour accepts

@@ -2,6 +2,7 @@
 //! *path*.
 //!
 //! `db1` has two networks, and `web1` says hello on both, while `db1` says hello to `web1` as well.
+//! A Hello begins a handshake, the other side challenges it, and a Join and a Welcome complete it.
 //! If each of those handshakes were completed, the two could end up on different paths. So while a
 //! Join is under way on one path, the others wait. The two then keep their path while it works.
 
@@ -28,7 +29,7 @@ use crate::wire::record::Packet;
 /// time. NAT may drop the Hello, so later Joins are accepted.
 const CALL_BACK_FOR: Duration = Duration::from_millis(450);
 
-/// How long a Join or a call back is remembered after its end. Meanwhile the session gets no other
+/// How long a Join or a call back is remembered after its end. Meanwhile that process gets no other
 /// such attempt, so neither a broken path nor a liar can hold up a handshake again and again.
 const ATTEMPT_MEMORY: Duration = Duration::from_secs(15);
 

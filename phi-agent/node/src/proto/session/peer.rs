@@ -1,8 +1,8 @@
 //! Describes the sender of a datagram, before it is known to be a member.
 //!
-//! When `web3` says hello to `db1`, then `db1` has no entry for it, and knows only what the
-//! datagram shows. The handshake takes from that where to answer, under which key, and how long the
-//! answer may be.
+//! When `web3` begins a handshake with `db1`, then `db1` has no entry for it, and knows only what
+//! the datagram shows. The handshake takes from that where to answer, under which key, and how long
+//! the answer may be.
 
 use std::net::SocketAddr;
 

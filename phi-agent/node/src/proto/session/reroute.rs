@@ -1,8 +1,9 @@
 //! Searches for another address of a live member when the usual path to it fails.
 //!
 //! `db1` has two networks, and `web1` reaches it over the first. If that network fails, `web1`
-//! hears only from others that `db1` is alive. So it asks some *helpers* at which address they
-//! reach `db1`, and tries that. A search repeats this in *rounds*, with growing pauses:
+//! hears only from others that `db1` is alive. So it asks some other members, its *helpers*, at
+//! which address they reach `db1`, and tries that. A search repeats this in *rounds*, with growing
+//! pauses:
 //!
 //! ```text
 //!  this node                          helper        member
@@ -36,12 +37,12 @@ use crate::proto::table::{Member, Table};
 use crate::proto::watch::Watch;
 use crate::wire::path::PathNote;
 
-/// The most rounds that begin in one beat. A failed network can cut this node off from hundreds of
-/// members at once, and their searches must not flood the helpers.
+/// The most rounds that begin in one heartbeat interval. A failed network can cut this node off
+/// from hundreds of members at once, and their searches must not flood the helpers.
 const ROUNDS_PER_BEAT: usize = 4;
 
-/// The most members on new paths that wait for a second handshake, whose Welcome tells this node
-/// its own address. One such answer is enough, so the list can be bounded.
+/// The most members on new paths that wait for a second handshake, whose last message, the Welcome,
+/// tells this node its own address. One such answer is enough, so the list can be bounded.
 const SWITCHED_MAX: usize = 64;
 
 /// The random members that are asked in one round. Each round draws others, so a few are enough.
@@ -51,7 +52,7 @@ const RANDOM_HELPERS_PER_ROUND: usize = 2;
 /// alternative, and may stay broken for days.
 const PAUSE_INTERVALS_MAX: u32 = 64;
 
-/// Unanswered probes after which a search begins for a neighbour that others vouch for. Fewer can
+/// Unanswered probes after which a search begins for a neighbour that others still hear. Fewer can
 /// be lost on a path that works.
 const PROBES_UNTIL_SEARCH: u32 = 6;
 

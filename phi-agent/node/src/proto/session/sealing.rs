@@ -36,12 +36,14 @@ use crate::seal::Ring;
 use crate::wire::codec::{self, Body};
 use crate::wire::{Cookie, Envelope, Header, Kind, Message, Refusal, Refused, SessionToken};
 
-/// The most members that are tested for the newest key in one beat, so that reloading the keys in a
-/// large cluster causes no flood.
+/// The most members that are tested for the newest key in one heartbeat interval, so that reloading
+/// the keys in a large cluster causes no flood.
 const KEY_TESTS_PER_BEAT: usize = 8;
 
-/// The least time between two new sessions of a process that seems restored from a snapshot. A link
-/// that is broken in one direction looks the same, and a new session does not mend that.
+/// A process that no member hears may have been restored from a snapshot, so that its datagrams
+/// look like replays. It then takes a new *session*, the id of a process, but at most once in this
+/// time. A link that is broken in one direction looks the same, and a new session does not mend
+/// that.
 const NEW_SESSION_SPACING: Duration = Duration::from_mins(1);
 
 /// A datagram that has been opened, with its sender.

@@ -1,7 +1,8 @@
 //! Holds the state of the session layer, and limits the challenges that it sends.
 //!
-//! Any host can send Hellos to `db1`, and each challenge in answer costs a keyed hash and a
-//! datagram. So `db1` counts its challenges, and a flood of Hellos leaves it time for its members.
+//! Any host can send Hellos to `db1`, which begin a handshake. `db1` answers each with a
+//! *challenge*, which tests the sender's address, and costs a keyed hash and a datagram. So `db1`
+//! counts its challenges, and a flood of Hellos leaves it time for its members.
 
 use std::time::Duration;
 

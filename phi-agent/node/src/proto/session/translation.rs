@@ -1,9 +1,10 @@
 //! Finds the own address of a member that this node has reached through a service address.
 //!
-//! The seed of `web1` is 10.96.0.5, which the network translates to some member, as a Kubernetes
-//! Service does. This time, that is `db1`. If `web1` listed `db1` at 10.96.0.5, others would reach
-//! any member there. So `web1` asks `db1` at which address its datagram has arrived, and lists
-//! `db1` there if it answers there. Behind NAT it does not, and nothing changes.
+//! The *seed* of `web1`, the address through which it is configured to join, is 10.96.0.5, which
+//! the network translates to some member, as a Kubernetes Service does. This time, that is `db1`.
+//! If `web1` listed `db1` at 10.96.0.5, others would reach any member there. So `web1` asks `db1`
+//! at which address its datagram has arrived, and lists `db1` there if it answers there. Behind NAT
+//! it does not, and nothing changes.
 //!
 //! ```text
 //!  this node                        member

@@ -1,8 +1,8 @@
 //! Holds what other members say about one member, until this node has decided on it.
 //!
-//! `web2` says that `db1` is down, or accuses it of silence. Neither is a verdict of `web1` yet, so
-//! the state of `db1` must not change. `web1` keeps such claims here while it counts the votes, or
-//! waits for an answer of `db1`.
+//! `web2` says that `db1` is down, or accuses it of silence. `web1` has not decided on either yet,
+//! so the state of `db1` must not change. `web1` keeps such claims here while it counts the
+//! accusations, or waits for an answer of `db1`.
 
 use phi_core::Timestamp;
 

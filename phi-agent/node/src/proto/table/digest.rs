@@ -1,7 +1,7 @@
-//! Hashes a table, so that two members can find out cheaply where their tables differ.
+//! Hashes the table of members, so that two members can find out cheaply where their tables differ.
 //!
-//! `web1` may have missed a rumor about `db7`, and sending whole tables to find out would cost too
-//! much. So heartbeats carry one hash of the table. A *digest* has 16 parts, chosen by the first
+//! `web1` may have missed news about `db7`, and sending whole tables to find out would cost too
+//! much. So heartbeats carry one hash of the table. This *digest* has 16 parts, chosen by the first
 //! four bits of a member's id, and `web1` pulls only the parts that differ. Each part is the XOR of
 //! the hashes of its members, so their order does not matter.
 

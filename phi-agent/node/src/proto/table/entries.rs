@@ -1,8 +1,8 @@
 //! Stores the members, in the order of their ids and up to a limit, with indexes to find them.
 //!
-//! A datagram names `db1` by its session, an ICMP error by its address, and an operator by its
-//! name. Walking through thousands of members for each of those would be too slow. So this keeps an
-//! index for each, and updates them all with each change.
+//! A datagram names `db1` by its *session* (the id of its process), an ICMP error by its address,
+//! and an operator by its name. Walking through thousands of members for each of those would be too
+//! slow. So this keeps an index for each, and updates them all with each change.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};

@@ -1,8 +1,9 @@
 //! Records how and when a member came into its state, and what its host has done since a verdict.
 //!
-//! `web3` joins, and learns that `db1` is down. It must show and expire `db1` by the age of the
-//! verdict, and not by the time at which it heard of it. That age can come from several members,
-//! and can be older than the clock of `web3`. The types here hold such an age and its origin.
+//! `web3` joins, and learns that `db1` is down. It must show that, and in the end stop counting
+//! `db1`, by the age of this *verdict*, and not by the time at which it heard of it. That age can
+//! come from several members, and can be older than the clock of `web3`. The types here hold such
+//! an age and its origin.
 
 use std::time::Duration;
 

@@ -1,8 +1,9 @@
 //! Checks, in the simulator, that all that the table caches agrees with its members.
 //!
-//! The counts, the rings, the index of watches and the digest are updated step by step. If one
-//! change of `db1` missed a step, `web1` would miscount its majority or pull tables forever, long
-//! after the mistake. This check computes them again from the members.
+//! The counts, the *rings* (which say who watches whom), the index of watched members and the
+//! *digest* (a hash of the table) are updated step by step. If one change of `db1` missed a step,
+//! `web1` would miscount its majority or fetch the tables of other members forever, long after the
+//! mistake. This check computes them again from the members.
 
 use super::{Table, digest};
 use crate::proto::invariant::{Broken, ensure, ensure_for};

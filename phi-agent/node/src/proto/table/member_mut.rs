@@ -1,8 +1,9 @@
 //! Limits what the other layers may change in a member.
 //!
-//! If a rule set the state or the address of `db1` directly, the table's indexes, rings and digest
-//! would no longer match it. So the table hands out a [`MemberMut`] instead of a `&mut Member`,
-//! which can write only the fields that no cache depends on.
+//! If a rule set the state or the address of `db1` directly, what the table of members derives from
+//! those would no longer match: its indexes, its choice of who watches whom, and its hash. So the
+//! table hands out a [`MemberMut`] instead of a `&mut Member`, which can write only the fields that
+//! no cache depends on.
 
 use std::ops::Deref;
 

@@ -1,8 +1,9 @@
 //! Decides who watches whom: on each of several rings, neighbours watch each other.
 //!
 //! If each member watched all others, its traffic would grow with the cluster. So `db1` gets only a
-//! few observers. `web1` must know which ones, to count their accusations, without asking any
-//! member. Below, `a` to `f` are six members:
+//! few *observers*: the members next to it on each *ring*, a circular order of all members. `web1`
+//! must know which ones, to count their accusations, without asking any member. Below, `a` to `f`
+//! are six members:
 //!
 //! ```text
 //!            ring 0                      ring 1

@@ -1,8 +1,9 @@
 //! Remembers which members were forgotten.
 //!
-//! After `web1` has forgotten `db3`, a late rumor or the table of another member would bring `db3`
-//! back. A *tombstone* blocks all reports up to the incarnation in which `db3` was forgotten. A
-//! host that was off also needs it, as evidence that it may stop counting `db3`.
+//! After `web1` has forgotten `db3`, late news or the table of another member would bring `db3`
+//! back. A *tombstone* is a note that blocks all reports up to the *incarnation*, or version of its
+//! state, in which `db3` was forgotten. A host that was off also needs it, as evidence that it may
+//! stop counting `db3`.
 
 use std::collections::BTreeMap;
 

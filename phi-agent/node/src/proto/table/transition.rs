@@ -1,8 +1,8 @@
 //! Describes a change of a member's state, as a value.
 //!
-//! When `db1` goes from down to up, it may have restarted, or have refuted a false verdict. The
-//! table, the timers, the gossip and the events all depend on such differences. [`Transition`]
-//! answers these questions once, so that all of them agree.
+//! When `db1` goes from down to up, it may have restarted, or have contradicted a false claim that
+//! it is down. The table, the timers, the gossip and the events all depend on such differences.
+//! [`Transition`] answers these questions once, so that all of them agree.
 
 use std::time::Duration;
 

@@ -4,6 +4,10 @@
 //! invented `db7`, or may reach it at an address that leads to another host from `web1`. So `web1`
 //! collects [`Evidence`], and each rule asks for as much as its risk needs.
 //!
+//! `db7` is *vouched* for if another member has heard it, and has a *second source* if two members
+//! have reported it. It is *marked* if its report says that it rests on the word of a single
+//! member. Its address is *disputed* if two members have reported different ones.
+//!
 //! [`Trust::record`] is the only function that changes the flags. `+` sets one, and `-` clears it:
 //!
 //! | evidence | listed | vouched | second source | marked | may be private | disputed |

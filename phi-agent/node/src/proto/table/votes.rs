@@ -1,11 +1,12 @@
 //! Counts the accusations against one member, and decides whether they make a verdict.
 //!
 //! `web1` accuses `db1`, but perhaps only their link is bad. So `db1` is down only when more than
-//! half of its voters accuse it. Accusations and retractions can arrive in any order, so each
-//! accuser numbers them in *rounds*. Only its newest one counts, and only for a limited time.
+//! half of its *voters* accuse it: the members that watch it, and are neither accused nor away
+//! themselves. Accusations and retractions can arrive in any order, so each accuser numbers them in
+//! *rounds*. Only its newest one counts, and only for a limited time.
 //!
 //! Each accuser has one vote, however sure it is. Their evidence is not summed up, because one
-//! fault of the network silences several observers together.
+//! fault of the network silences several of them together.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

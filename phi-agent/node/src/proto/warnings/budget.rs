@@ -1,8 +1,10 @@
 //! Limits the bytes that this node spends on warnings.
 //!
-//! Each warning and each all-clear is flooded to all members. Among 1,000 members with heavy loss,
-//! some member always seems silent, so the floods would never end. If `web1` has no budget left for
-//! a warning about `db7`, it drops the warning. That only means that the verdict is the first news.
+//! A *warning* says that a member has gone silent, seconds before it is declared down, and an
+//! *all-clear* takes that back. Each such *note* is flooded to all members. Among 1,000 members
+//! with heavy loss, some member always seems silent, so the floods would never end. If `web1` has
+//! no budget left for a warning about `db7`, it drops the warning. That only means that the others
+//! hear nothing until `db7` is declared down.
 //!
 //! The *debt* is the time that the budget needs to fill up again.
 

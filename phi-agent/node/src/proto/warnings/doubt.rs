@@ -1,9 +1,11 @@
 //! Decides when an observer has enough unanswered probes to speak up about a member.
 //!
-//! `web1` probes the silent `web3`. If it spoke up after one lost probe, proxies would keep
-//! dropping healthy servers. So after a few probes it sends a *doubt* to the other observers, and
-//! one that misses `web3` too issues the warning. Without such a second observer, `web1` needs more
-//! probes. A recent stall of either host delays both steps.
+//! `web1` is an *observer* of `web3`, one of the few members that watch it, and probes it because
+//! it is silent. If it spoke up after one lost probe, proxies would keep dropping healthy servers.
+//! So after a few probes it sends a *doubt* to the other observers, and one that misses `web3` too
+//! issues the *warning*, which tells all members of the silence before `web3` is declared down.
+//! Without such a second observer, `web1` needs more probes. A recent *stall*, in which either host
+//! ran late, delays both steps.
 
 use std::time::Duration;
 
@@ -15,8 +17,8 @@ use crate::proto::table::Table;
 use crate::proto::timing;
 use crate::proto::watch::Watch;
 
-/// Unanswered probes before a doubt. The second one also goes through helpers, so one broken link
-/// does not cause a doubt.
+/// Unanswered probes before a doubt. The second one also goes through other members, so one broken
+/// link does not cause a doubt.
 const PROBES_BEFORE_DOUBT: u32 = 3;
 /// Unanswered probes before a warning that no other observer confirms. The others may have died
 /// with the member, but loss on one link must not be enough.

@@ -1,8 +1,10 @@
 //! Remembers when each member was under a warning.
 //!
-//! A proxy has dropped `web3` for two seconds last night, and an operator asks why. `web3` never
-//! went down, so no event shows it. This history does. It serves only explanations, metrics and
-//! findings: no verdict and no list reads it.
+//! A *warning* tells all members that one has gone silent, before it is declared down. Because of
+//! one, a proxy has dropped `web3` for two seconds last night, and an operator asks why. `web3`
+//! never went down, so no event shows it. This history does. It serves only explanations, metrics
+//! and the diagnosis of faults. It decides neither whether a member is down, nor which servers get
+//! requests.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -23,7 +25,7 @@ const KEPT_FOR: Duration = Duration::from_hours(24);
 /// Warnings within this time share one counter, which bounds the memory for each member.
 const BUCKET_LENGTH: Duration = Duration::from_hours(1);
 /// The time between two sweeps for expired buckets. A sweep walks all members with a warning, so it
-/// does not run in each beat.
+/// does not run in each heartbeat interval.
 const PRUNE_SPACING: Duration = Duration::from_mins(1);
 
 /// The warnings about one member in about the last 24 hours, as this node has held them.

@@ -1,9 +1,10 @@
 //! Tells all members that one has gone silent, long before the verdict.
 //!
-//! A proxy on `lb1` should not send requests to a dead `web3` for the seconds that a verdict takes.
-//! But only the observers of `web3` can know sooner, and each of them may just have a bad link. So
-//! two observers must normally agree before one of them floods a *warning*, which raises the
-//! [`Suspicion`] of `web3` on all members. There are three kinds of note:
+//! A proxy on `lb1` should not send requests to a dead `web3` for the seconds that it takes to
+//! declare it down, the *verdict*. But only the *observers* of `web3`, the few members that watch
+//! it, can know sooner, and each of them may just have a bad link. So two observers must normally
+//! agree before one of them floods a *warning*, which raises the [`Suspicion`] of `web3` on all
+//! members. There are three kinds of note:
 //!
 //! ```text
 //! doubt      observer ──▶ other observers   three of its probes are unanswered
@@ -12,9 +13,10 @@
 //! ```
 //!
 //! The second observer keeps loss on one link from causing warnings. No verdict about a member, no
-//! majority and no alert needs this layer, but the answer that a host has failed can wait for it.
-//! A warning also marks its member as silent, and no silence is a lapse while many members are.
-//! The layer sends nothing while all members are heard.
+//! majority and no alert needs this layer, but the answer that a host has failed can wait for it. A
+//! warning also marks its member as silent, and while many members are, no silence counts as a
+//! *lapse*: a short outage that earns a member a longer timeout if it recurs. The layer sends
+//! nothing while all members are heard.
 
 mod budget;
 mod doubt;

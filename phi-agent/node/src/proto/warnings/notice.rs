@@ -1,9 +1,10 @@
 //! Holds the newest warning or all-clear about one member, and decides which of two is newer.
 //!
-//! Notes are flooded, so they arrive twice, late or in the wrong order. If a late copy of the
-//! warning about `web3` could follow its all-clear, proxies would drop a healthy `web3` again. So
-//! each warning has a number, its `round`. A higher round wins, and an all-clear ends the warning
-//! of its own round.
+//! A *warning* tells all members that `web3` has gone silent, and an *all-clear* that it is heard
+//! again. These notes are flooded, so they arrive twice, late or in the wrong order. If a late copy
+//! of the warning about `web3` could follow its all-clear, proxies would drop a healthy `web3`
+//! again. So each warning has a number, its `round`. A higher round wins, and an all-clear ends the
+//! warning of its own round.
 
 use std::time::Duration;
 
@@ -14,14 +15,14 @@ use crate::proto::context::Context;
 use crate::proto::table::Member;
 use crate::wire::warning::{Note, NoteKind};
 
-/// Intervals of its subject for which a warning lasts. Without an end, one lost all-clear would
-/// exclude a healthy host permanently.
+/// How long a warning lasts, in heartbeat intervals of the silent member. Without an end, one lost
+/// all-clear would exclude a healthy host permanently.
 const INTERVALS_UNTIL_EXPIRY: u32 = 4;
-/// Intervals after which an observer renews a warning, so that the renewal arrives before the
-/// warning expires.
+/// Intervals after which a member that watches the silent one renews a warning, so that the renewal
+/// arrives before the warning expires.
 const INTERVALS_UNTIL_RENEWAL: u32 = 3;
-/// Intervals for which any notice is kept. It outlasts the warning, so that late copies are
-/// recognised and not flooded again.
+/// Intervals for which a warning or an all-clear is kept. It outlasts the warning, so that late
+/// copies are recognised and not flooded again.
 const INTERVALS_KEPT: u32 = 8;
 
 /// A [`Note`] with times on this node's clock.

@@ -1,8 +1,9 @@
 //! Queues the warnings and all-clears that this node still has to pass on.
 //!
-//! When a rack fails, `web1` gets warnings about many members within moments, and each from several
+//! A *warning* tells all members that one has gone silent, and an *all-clear* takes that back. When
+//! a rack fails, `web1` gets warnings about many members within moments, and each from several
 //! neighbours. It collects them for a short time, and sends them in one batch. A neighbour that has
-//! sent a notice does not get it back.
+//! sent such a note does not get it back.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

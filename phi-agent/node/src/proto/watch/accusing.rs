@@ -1,16 +1,17 @@
 //! Times this node's own accusation of one member.
 //!
-//! `web1` accuses `db1`. Datagrams get lost and accusations expire, so `web1` repeats the
-//! accusation to `db1` and its observers for as long as it stands. It *floods* the accusation,
-//! which means telling all its neighbours, only after a short wait or when a second observer
-//! agrees. A vouch can end a false accusation before then.
+//! `web1` accuses `db1` of not answering. Datagrams get lost and accusations expire, so `web1`
+//! repeats the accusation to `db1` and its *observers*, the members that watch it, for as long as
+//! it stands. It *floods* the accusation, which means telling all its neighbours, only after a
+//! short wait or when a second observer agrees. A *vouch*, another member's report that it still
+//! hears `db1`, can end a false accusation before then.
 
 use phi_core::Timestamp;
 
 use crate::wire::Grounds;
 
-/// How often one accusation is told to all neighbours. The repetitions to the subject and its
-/// observers go on without a limit, and flooding each of them would only add traffic.
+/// How often one accusation is told to all neighbours. The repetitions to the accused member and
+/// its observers go on without a limit, and flooding each of them would only add traffic.
 const FLOODS_MAX: u8 = 2;
 
 /// An accusation that stands.

@@ -1,8 +1,8 @@
 //! Records why this node watches a member, for how long, and when it sends heartbeats to it.
 //!
 //! `web1` watches its neighbour `db1` for as long as the two are neighbours. It may also *take
-//! over* `db7`, because the observers of `db7` seem to be lost. That watch must end by itself, but
-//! not while `web1` is accusing `db7`.
+//! over* `db7`, because the members that should watch `db7` seem to be lost. That watch must end by
+//! itself, but not while `web1` is accusing `db7`.
 
 use std::time::Duration;
 

@@ -2,7 +2,8 @@
 //!
 //! Suppose that a bad cable loses 5 % of the heartbeats from `db1` to `web1`. No member goes down,
 //! but an operator should hear of it. A healthy link also loses a heartbeat now and then, so `web1`
-//! needs a test that tells the two apart. Its results become link reports.
+//! needs a test that tells the two apart. `web1` publishes the results, so that all members can
+//! work out which host or link is at fault.
 //!
 //! Loss is a CUSUM test (Page, 1954): each gap adds its log-likelihood ratio to a score, and each
 //! heartbeat that arrives takes a little away. A gap counts once, however long it is, so neither a

@@ -1,14 +1,14 @@
 //! Learns which members keep falling silent for a few seconds, and come back.
 //!
 //! Suppose that the link of `db3` fails for five seconds every few minutes. With a fixed timeout,
-//! `db3` would be declared down each time. A longer timeout for all members would delay every real
-//! verdict. So only `db3` gets more time.
+//! `db3` would be declared down each time. A longer timeout for all members would delay the report
+//! of every real death. So only `db3` gets more time.
 //!
-//! A *lapse* is a silence that is longer than the usual timeout, but not longer than a stall can
-//! make it. The member's process has survived it, and only [a few](super::silences) members were
-//! silent meanwhile. One lapse teaches nothing. After two within an hour or so, the member gets the
-//! longest timeout. The lengths of the lapses do not matter, because they say little about the next
-//! one.
+//! A *lapse* is a silence that is longer than the usual timeout, but not longer than the longest
+//! one, which a member gets after its process has run late. The member's process has survived it,
+//! and only [a few](super::silences) members were silent meanwhile. One lapse teaches nothing.
+//! After two within an hour or so, the member gets the longest timeout. The lengths of the lapses
+//! do not matter, because they say little about the next one.
 
 use std::ops::Range;
 use std::time::Duration;

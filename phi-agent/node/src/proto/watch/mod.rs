@@ -51,7 +51,7 @@ pub(crate) use turns::free_turn;
 
 /// The shortest wait for the answer to a probe, and the whole wait if the round trip is unknown. A
 /// live member needs this time to contradict a forged "port unreachable". A longer wait would delay
-/// the verdict about each killed agent.
+/// the report of each killed agent.
 const ANSWER_WAIT_MIN: Duration = Duration::from_millis(50);
 
 /// A heartbeat whose number is this far below the highest one counts as a duplicate. The detector

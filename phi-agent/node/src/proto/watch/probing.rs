@@ -1,8 +1,10 @@
 //! Counts the probes to one member, from when its heartbeat or its echo is late.
 //!
-//! `web1` must not accuse `db1` before `db1` has had several chances to answer. So it counts the
-//! probes since the last sign of life, which show silence, and those since the last answer, which
-//! show deafness. It also counts refusals, and knows when the next probe is due.
+//! `web1` must not accuse `db1` before `db1` has had several chances to answer. An *echo* is the
+//! part of a heartbeat of `db1` that confirms the last one of `web1`. So it counts the probes since
+//! the last sign of life, which show silence, and those since the last answer, which show
+//! *deafness*: `db1` sends, but does not hear. It also counts *refusals*, the ICMP messages "port
+//! unreachable", and knows when the next probe is due.
 
 use std::time::Duration;
 
@@ -14,8 +16,8 @@ use crate::proto::timing::{self, Permille};
 /// likely dead by then, and quick probes would only add traffic.
 const QUICK_PROBES_MAX: u32 = 15;
 
-/// How many of the first probes after a sign of life keep their time of sending. Warnings need
-/// those times, up to that of the eighth probe.
+/// How many of the first probes after a sign of life keep their time of sending. The early warning
+/// that a member has gone silent needs those times, up to that of the eighth probe.
 const PROBE_TIMES_KEPT: usize = 8;
 
 /// Probes to one member.

@@ -9,6 +9,7 @@
 //! - *deaf*: heartbeats of `db1` arrive, but it answers nothing.
 //!
 //! In the diagram, P is the silence timeout (`patience`), and η is the member's heartbeat interval.
+//! φ says how unusual the silence is, and the *doubt* is the time in which `web1` probes.
 //!
 //! ```text
 //!  last sign        doubt: φ ≥ 1              P, and φ ≥ threshold
@@ -25,12 +26,12 @@ use crate::proto::timing::{self, Permille};
 use crate::proto::wait::{Wait, WaitReason};
 use crate::wire::Grounds;
 
-/// Unanswered probes before an accusation, and before an old verdict is believed. With fewer,
-/// ordinary packet loss would look like a failure.
+/// Unanswered probes before an accusation, and before an old report that the member is down is
+/// believed. With fewer, ordinary packet loss would look like a failure.
 pub(crate) const PROBES_MIN: u32 = 4;
 
 /// Messages "port unreachable" before an accusation. They can be forged, so the first one only
-/// causes another probe. One is enough if another observer accuses the member for the same reason.
+/// causes another probe. One is enough if another member accuses it for the same reason.
 const REFUSALS_MIN: u32 = 2;
 
 /// How many times its backlog an overloaded member gets, on top of the usual wait, before it counts

@@ -8,8 +8,8 @@
 //! | `db1` has sent something | `life` | `vouch` |
 //! | `db1` has received something | `heard` | `heard_by_vouch` |
 //!
-//! When `web1` stalls, it moves its own two times forward by the length of the stall. That *credit*
-//! keeps the stall from counting as silence of `db1`.
+//! When `web1` *stalls*, or runs late as when its host swaps, it moves its own two times forward by
+//! the length of the stall. That *credit* keeps the stall from counting as silence of `db1`.
 
 use std::time::Duration;
 

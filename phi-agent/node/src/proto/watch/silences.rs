@@ -4,17 +4,19 @@
 //! unreliable. If half of the cluster does so at once, `web1` is in a partition, which says nothing
 //! about `db3`.
 //!
-//! In a partition, a node must learn no [lapse](super::lapses), and must not use what it has
-//! learnt. Otherwise a minority would keep its majority for longer, and take the healthy hosts on
-//! the other side for unreliable. So the silent members must be *few*, which sets two limits:
+//! A *lapse* is a silence of a few seconds that a member survives. Repeated ones earn it a longer
+//! timeout. In a partition, a node must learn no [lapse](super::lapses), and must not use what it
+//! has learnt. Otherwise a minority would keep its majority for longer, and take the healthy hosts
+//! on the other side for unreliable. So the silent members must be *few*, which sets two limits:
 //!
 //! - No more than the majority can spare. A minority misses more than that, by definition. The
 //!   limit follows the table, because half of the cluster may be dead already.
 //! - At most [`FEW_MEMBERS_MAX`]. A small minority of a large cluster sees only its own neighbours
 //!   fall silent at first, so this limit must not grow with the cluster.
 //!
-//! A single member is always few. No promise about the majority rests on these limits, because its
-//! lease reads no lapses. They keep a minority from using that lease up.
+//! A single member is always few. No promise about the majority rests on these limits, because a
+//! majority also ends after a fixed time without answers from most members, whatever the lapses.
+//! The limits keep a minority from using all of that time.
 
 use phi_core::Timestamp;
 

@@ -1,9 +1,9 @@
 //! Spreads the heartbeats to the neighbours evenly over the interval.
 //!
-//! If `db1` sent all its heartbeats at once, one stall would delay all of them, and all its
-//! observers would miss it together. So each neighbour has its own time in the interval, its
-//! *turn*. One of K neighbours has then heard `db1` at most about 1/K of an interval ago, and can
-//! vouch for it.
+//! If `db1` sent all its heartbeats at once, one pause of its process would delay all of them, and
+//! all its neighbours would miss it together. So each neighbour has its own time in the interval,
+//! its *turn*. One of K neighbours has then heard `db1` at most about 1/K of an interval ago, and
+//! can tell the others that it is alive.
 
 use std::time::Duration;
 

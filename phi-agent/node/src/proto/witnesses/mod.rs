@@ -2,9 +2,9 @@
 //!
 //! The agent of `web2` has stopped, so it no longer checks its server. The server may still work,
 //! or the whole host may be dead. To find out, *witnesses* connect to that host and to the ports of
-//! its services, and publish the results in their records. The witnesses are the neighbours of
-//! `web2`, and three other members, the *outsiders*. One witness's results about one absent agent
-//! are its *trial*.
+//! its services, and publish the results in their *records*, the data that each member sends to all
+//! others. The witnesses are the neighbours of `web2`, and three other members, the *outsiders*.
+//! One witness's results about one absent agent are its *trial*.
 //!
 //! | module | what it does |
 //! |---|---|

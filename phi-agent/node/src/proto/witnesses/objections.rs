@@ -1,10 +1,12 @@
 //! Keeps witnesses from declaring a host lost that still answers this node.
 //!
-//! Two sites list each other as down, while `hub1` reaches both. The witnesses in one site get no
+//! Two sites list each other as down, while `hub1` reaches both. *Witnesses* are the members that
+//! connect to the host of an absent agent, to see whether it still runs. Those in one site get no
 //! answer from `b1` in the other, and would call its services failed. `hub1` is not a witness,
-//! because it misses no member. So it *objects*: it probes the subject of each open trial, and
-//! vouches to the witnesses, which then write that the agent is still heard. The record of `hub1`
-//! itself would have room for only a few hosts of the other site.
+//! because it misses no member. So it *objects*: it probes each member whose host the witnesses
+//! report as failing, and sends them a *vouch*, which says that it still hears that agent. They
+//! then publish that. The data that `hub1` itself publishes would have room for only a few hosts of
+//! the other site.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,6 +1,7 @@
 //! Keeps the connects of one witness to one port below a firewall's rate limit.
 //!
-//! `web1` checks a port of `web2`, whose agent is absent. If `web2` runs `ufw limit`, it rejects
+//! The agent of `web2` is absent, so a few members, its *witnesses*, connect to its ports to see
+//! whether its services still run. `web1` is one of them. If `web2` runs `ufw limit`, it rejects
 //! the sixth connection in 30 s, which looks like a closed port. Quick retries would then keep
 //! `web1` locked out, and one witness after the other would call a healthy service failed.
 //!

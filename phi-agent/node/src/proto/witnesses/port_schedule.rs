@@ -1,6 +1,7 @@
 //! Lets the witnesses of an absent member take turns at its ports.
 //!
-//! Each witness connects to a port of `web2` only every 10 s, to stay below a firewall's rate
+//! While the agent of `web2` is absent, a few members, its *witnesses*, check whether its services
+//! still run. Each connects to a port of `web2` only every 10 s, to stay below a firewall's rate
 //! limit. If all did so at the same moment, a port that closes could go unnoticed for 10 s. So each
 //! witness has its own offset within that pause, counted from when `web2` became absent.
 
@@ -11,7 +12,7 @@ use phi_core::Timestamp;
 use super::port_check::PAUSE;
 
 /// How far a connect may be from its turn and still be on time. Each connect is a little late, and
-/// correcting that each time would use up the budget for early connects.
+/// correcting that each time would use up the few early connects that the rate limit allows.
 const TURN_TOLERANCE: Duration = Duration::from_millis(250);
 
 #[derive(Clone, Copy, Debug, Default)]

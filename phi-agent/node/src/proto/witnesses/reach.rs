@@ -1,11 +1,13 @@
 //! Collects the evidence for routing: does a check that has worked before fail now?
 //!
-//! The agent of `web2` is absent, and its server stays in the lists because it still works. If that
-//! server then dies, proxies must drop it quickly. Dropping a server is cheap to undo, so it needs
-//! less evidence than the verdict *failed*, which can start a failover.
+//! The agent of `web2` is absent, and its server stays in the lists of servers that proxies use,
+//! because it still works. If that server then dies, proxies must drop it quickly. Dropping a
+//! server is cheap to undo, so it needs less evidence than the verdict *failed*, which can start a
+//! failover.
 //!
-//! One witness is enough, with or without a majority. It reports its failure, and the other
-//! witnesses then check at once, and report an answer if they get one. `failed` never reads this.
+//! The *witnesses* are the few members that check `web2` by connecting to it. One of them is
+//! enough, with or without a majority. It reports its failure, and the other witnesses then check
+//! at once, and report an answer if they get one. The verdict *failed* never rests on this.
 
 use std::num::NonZeroU16;
 use std::time::Duration;
@@ -20,7 +22,7 @@ use crate::wire::record::Content;
 use crate::wire::trial::Outcome;
 
 /// Connects in a row that must be lost before a witness reports a failure. Fewer would let common
-/// loss cause a stream of records.
+/// loss cause a stream of reports to all members.
 const LOST_CONNECTS_MIN: u8 = 4;
 /// Intervals without an answer after which an address is reported as gone, and no longer only as
 /// unanswered. A shorter silence may be a blip of the network.

@@ -1,9 +1,10 @@
 //! Counts the repeated connects to one address: to a host, or to the port of a service.
 //!
-//! One unanswered connect from `web1` to `db1` proves nothing, because it may be lost. Many prove
-//! nothing either, if a firewall has always blocked them. So a series counts the failures in a row,
-//! and remembers whether such connects have ever worked. If they fail while the agent of `db1` is
-//! up, the address is *blocked*, and later failures are no evidence.
+//! `web1` opens connections to `db1`, to learn whether that host still runs if its agent is absent.
+//! One unanswered connect proves nothing, because it may be lost. Many prove nothing either, if a
+//! firewall has always blocked them. So a series counts the failures in a row, and remembers
+//! whether such connects have ever worked. If they fail while the agent of `db1` is up, the address
+//! is *blocked*, and later failures are no evidence.
 
 use std::time::Duration;
 

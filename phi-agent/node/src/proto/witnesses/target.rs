@@ -5,8 +5,8 @@
 //! probes the agent or does not list it as up, the checks of a host with services become quick.
 //! Their result is then ready when the agent is down.
 //!
-//! Each published result is a new record for all members. So `web1` publishes one only when it can
-//! decide something.
+//! Each published result is a new version of the data that `web1` sends to all members, its
+//! *record*. So `web1` publishes one only when it can decide something.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -32,7 +32,7 @@ use crate::wire::service::{Service, ServiceReason};
 use crate::wire::trial::{Outcome, Trial};
 
 /// The least time between two checks of a missed agent's host while the outcome is open. It is
-/// short, so that a whole series has failed by the time that the agent is down.
+/// short, so that enough checks in a row have failed by the time that the agent is down.
 const SPACING_WHILE_OPEN: Duration = Duration::from_millis(250);
 /// The least time between two checks of an absent agent's host once the outcome is known, because
 /// the host may still die or return. It also applies after a lost check while the agent is up.

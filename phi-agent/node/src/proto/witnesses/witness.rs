@@ -1,10 +1,10 @@
 //! Chooses the hosts that this node checks.
 //!
-//! When the agent of `web2` is absent, a few members must find out whether its host still runs, and
-//! all must agree who does so without asking each other. The neighbours of `web2` have checked it
-//! rarely all along, so they know that the check works, and now check it often. But `web2` may be
-//! cut off from just those. So the next few witnesses in the order of ids that are not its
-//! neighbours, the *outsiders*, check it too.
+//! When the agent of `web2` is absent, a few members, its *witnesses*, must find out whether its
+//! host still runs, and all must agree who does so without asking each other. The neighbours of
+//! `web2` have checked it rarely all along, so they know that the check works, and now check it
+//! often. But `web2` may be cut off from just those. So the next few witnesses in the order of ids
+//! that are not its neighbours, the *outsiders*, check it too.
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -26,14 +26,15 @@ use crate::wire::reach::ReachReport;
 use crate::wire::record::{CHECKED_MAX, Check, Content};
 use crate::wire::trial::{PORTS_MAX, Trial};
 
-/// Non-neighbours that check an absent host. A verdict needs the results of two, so the third lets
-/// one of them restart.
+/// Non-neighbours that check an absent host. Calling the host lost needs the results of two, so the
+/// third lets one of them restart.
 const OUTSIDERS_PER_HOST: usize = 3;
 /// How many witnesses after the absent member, in the order of ids, can be its outsiders. That
 /// leaves room to skip its neighbours. A member further away need not compute them at all.
 const OUTSIDER_CANDIDATES: usize = 16;
-/// For so long after its graceful leave or the verdict, datagrams of an agent are no sign of life.
-/// An agent that stops still repeats its leave, and other datagrams may be on their way.
+/// For so long after its graceful leave or after it was declared down, datagrams of an agent are no
+/// sign of life. An agent that stops still repeats its leave, and other datagrams may be on their
+/// way.
 pub(crate) const LATE_DATAGRAMS_WINDOW: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]

@@ -3,12 +3,13 @@
 //!
 //! If only `web1` dropped the dead `db3`, the next table of `web2` would bring it back, and the two
 //! would count differently meanwhile. So `web1` spreads an *order* to forget `db3`, and each member
-//! keeps a tombstone. Only a member that is away, down or left can be forgotten. It returns only in
-//! a new incarnation.
+//! keeps a *tombstone*, a note that blocks older reports of `db3`. Only a member that is away, down
+//! or left can be forgotten. It returns only in a new *incarnation*, a higher version of its state.
 //!
-//! When its time is over, an agent that is not ephemeral only stops counting, and stays listed. All
-//! members must agree on that, so any order to forget it takes precedence, such as that of a member
-//! with a shorter `forget-after`.
+//! A member *expires* when it has been gone for the time in the setting `forget-after`. Unless it
+//! is *ephemeral*, which means that it never returns, an agent then only stops counting against the
+//! majority, and stays listed. All members must agree on that, so any order to forget it takes
+//! precedence, such as that of a member with a shorter `forget-after`.
 
 use std::time::Duration;
 
@@ -32,7 +33,8 @@ use crate::wire::Rumor;
 const EXPIRY_RETRY_SPACING: Duration = Duration::from_secs(5);
 
 /// The most members that stay listed after they have expired. There is a limit because each agent
-/// keeps their records. Beyond it, the member that has been down for longest is forgotten.
+/// keeps the data that they have published. Beyond it, the member that has been down for longest is
+/// forgotten.
 pub const EXPIRED_MAX: usize = 16;
 
 /// What runs a member.

@@ -6,7 +6,8 @@
 //!
 //! So this node needs evidence of a successor, the *heir*. A member that is gone has an heir if a
 //! new member has taken its address, or if exactly one running member has its name. A name that
-//! several running members carry shows nothing.
+//! several running members carry shows nothing. A member that is declared *ephemeral* never
+//! returns, so less evidence is enough for it.
 //!
 //! | the member that is gone | its heir | the member |
 //! |---|---|---|

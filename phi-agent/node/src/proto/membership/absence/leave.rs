@@ -29,8 +29,8 @@ use crate::wire::{Cause, Leave, LeaveAck, Message, Rumor, WireState};
 
 /// The random members that are told in addition to the neighbours, which may be leaving too.
 const RANDOM_MEMBERS_TOLD: usize = 3;
-/// The members that are told in each round of a [`search()`]. The limit keeps a node in a large
-/// cluster from contacting all members at once.
+/// The members that are told in each round of a [`search()`] for one that confirms the stop. The
+/// limit keeps a node in a large cluster from contacting all members at once.
 const MEMBERS_PER_SEARCH_ROUND: usize = 16;
 /// For how long after a member's graceful stop this node hands that news over when it stops itself.
 /// The member that confirmed a stop may be the only one that knows of it.

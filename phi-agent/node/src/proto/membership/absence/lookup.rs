@@ -1,15 +1,17 @@
-//! Asks other members what has become of the absent ones. This is their anti-entropy.
+//! Asks other members what has become of the absent ones. This makes up for missed news.
 //!
-//! `web1` was off while `db3` was forgotten, and still counts it. Comparing tables does not show
-//! that, because the digests cover only members that are present. So `web1` asks a random member:
+//! `web1` was off while `db3` was forgotten, and still counts it. Comparing the tables of members
+//! does not show that, because the hashes that are compared cover only members that are present. So
+//! `web1` asks a random member:
 //!
 //! ```text
 //! web1 ── "I count db1, db2 and db3" ───────────────▶ web2   pulls those that it does not know
 //! web1 ◀── db1 is down, db2 has left, forget db3 ──── web2
 //! ```
 //!
-//! A node without absent members sends nothing. Tombstones are the evidence in these answers, so
-//! joining nodes inherit them: all members that have seen a departure may be replaced later.
+//! A node without absent members sends nothing. *Tombstones*, the notes that a member was
+//! forgotten, are the evidence in these answers, so joining nodes inherit them: all members that
+//! have seen a departure may be replaced later.
 
 use super::TOMBSTONES_KEPT;
 use crate::ident::NodeId;

@@ -2,8 +2,8 @@
 //!
 //! After a power cut, `web1` and `web2` boot, and `db1` does not. No running member has ever heard
 //! `db1`, so without the disk it would vanish without an alarm. `web1` therefore counts each saved
-//! member, sends hellos to its address, and lists it as *missing* if the others are back and it is
-//! not.
+//! member, tries a handshake at its address, and lists it as *missing* if the others are back and
+//! it is not.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -24,12 +24,12 @@ use crate::proto::table::{Evidence, Member, Table};
 use crate::proto::timing;
 use crate::wire::Presence;
 
-/// The members that are saved per beat, on average. Each save writes the whole table, so a table of
-/// 1,000 members is saved at most in every eleventh beat.
+/// The members that are saved per *beat*, or heartbeat interval, on average. Each save writes the
+/// whole table, so a table of 1,000 members is saved at most in every eleventh beat.
 const MEMBERS_SAVED_PER_BEAT: u64 = 100;
 
-/// How often the age of a gone member is saved within `forget-after`: about hourly by default. A
-/// power cut of all hosts loses the time since the last save.
+/// How often the age of a gone member is saved within `forget-after`, the time until it stops
+/// counting: about hourly by default. A power cut of all hosts loses the time since the last save.
 const SAVES_PER_EXPIRY: u32 = 64;
 
 /// The shortest time between two saves if only services have changed. Without it, short tasks with

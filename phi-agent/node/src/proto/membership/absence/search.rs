@@ -1,10 +1,11 @@
 //! Keeps contacting the members that an earlier process of this node has completed a handshake
 //! with.
 //!
-//! After a power cut, `web1` and `web2` boot before their switch, and their seed stays dead. A
-//! saved address normally gets only a few hellos, because a liar may have named it. So the two
-//! would have given up when the network comes back, and would never find each other. An address
-//! that a handshake has verified is therefore tried for as long as its member counts.
+//! After a power cut, `web1` and `web2` boot before their switch, and their *seed*, the host
+//! through which they are configured to join, stays dead. A saved address normally gets only a few
+//! *hellos*, or offers of a handshake, because a liar may have named it. So the two would have
+//! given up when the network comes back, and would never find each other. An address that a
+//! handshake has verified is therefore tried for as long as its member counts.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -15,8 +16,8 @@ use crate::proto::membership::commit::Membership;
 use crate::proto::send::{BACKOFF_MAX, Transport};
 use crate::proto::state::Liveness;
 
-/// The addresses that get a hello in one beat, at most. The search can last for days, so its
-/// traffic must not grow with the number of absent members.
+/// The addresses that get a hello in one heartbeat interval, at most. The search can last for days,
+/// so its traffic must not grow with the number of absent members.
 const ADDRESSES_PER_BEAT: usize = 2;
 
 /// Says hello at the next addresses.

@@ -2,9 +2,10 @@
 //!
 //! `web3` may move to another cluster, and take its state directory along. The saved members then
 //! belong to the old cluster. To notice that, a node saves the cluster name, the key ids and the
-//! seeds, and the next process compares them with its own.
+//! *seeds*, the addresses through which it joins, and the next process compares them with its own.
 //!
-//! The verified addresses and the services of other hosts are saved in the same value.
+//! The addresses that a handshake has verified and the services of other hosts are saved in the
+//! same value.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::net::SocketAddr;

@@ -2,8 +2,8 @@
 //!
 //! `web3` joins, and the table of `web1` lists a `db7` as down. That verdict may be out of date: a
 //! partition may have just healed, or `db7` may have started again. `web3` cannot probe `db7`
-//! without a handshake, so it sends a hello, and adopts the verdict if no handshake follows. This
-//! wait is an *inquiry*. Until it ends, `db7` counts against the majority.
+//! without a handshake, so it offers one with a *hello*, and adopts the verdict if none follows.
+//! This wait is an *inquiry*. Until it ends, `db7` counts against the majority.
 
 use std::collections::BTreeMap;
 
@@ -12,8 +12,9 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::wire::{Presence, Span};
 
-/// The most inquiries at a time. Each uses one of the limited addresses that this node may contact,
-/// and the live members need those more. Further verdicts are adopted without an inquiry.
+/// The most inquiries at a time. This node may contact only so many new addresses at a time. Each
+/// inquiry uses one, and the live members need those more. Further verdicts are adopted without an
+/// inquiry.
 const INQUIRIES_MAX: usize = 64;
 
 /// The verdicts that wait for the answer to a hello.

@@ -1,4 +1,4 @@
-//! Decides which reported members enter the table.
+//! Decides which reported members enter this node's table of members.
 //!
 //! If `web1` believed each report, one faulty member could invent hundreds of others, and take the
 //! majority away from the real ones. So a new `db7` must answer `web1` itself, or two members must

@@ -2,8 +2,8 @@
 //!
 //! `web2` says that `db1` is down. The report may be old, forged, or from the other side of a
 //! partition. So `web1` never believes it at once: [`verify`] asks `db1` first. If the verdict may
-//! come from the other side of a partition, `web1` passes it on only as a *notice*, which `db1`
-//! refutes if it is alive.
+//! come from the other side of a partition, `web1` passes it on only as a *notice*, which tells
+//! `db1` that others believe it is gone. If `db1` is alive, it *refutes*, or contradicts, that.
 //!
 //! [`refute`] answers claims about this node itself, and [`first_hand`] says what this node has
 //! heard of a member directly.

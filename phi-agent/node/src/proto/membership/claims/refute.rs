@@ -1,7 +1,8 @@
 //! Contradicts false claims about this node itself.
 //!
-//! After a pause, `db1` learns that the others have declared it down. Within one incarnation,
-//! *down* overrules *up*, so saying "I am up" would change nothing. `db1` therefore takes a higher
+//! After a pause, `db1` learns that the others have declared it down. Each claim names an
+//! *incarnation*, a version number that `db1` raises itself. Within one incarnation, *down*
+//! overrules *up*, so saying "I am up" would change nothing. `db1` therefore takes a higher
 //! incarnation, and spreads that to all members at once.
 
 use crate::ident::{Incarnation, NodeId};

@@ -3,7 +3,7 @@
 //! `lb1` hears by gossip that `db1` is down. If `lb1` simply believed that, one false verdict would
 //! spread to all members. So `lb1` asks `db1` itself, and adopts the verdict only if no answer
 //! comes. The less `lb1` trusts the verdict, the more chances `db1` gets (η is the heartbeat
-//! interval):
+//! interval, and a *quorum* is most of the members that watch `db1`):
 //!
 //! | the verdict | questions | wait for each, at least |
 //! |---|---|---|
@@ -11,10 +11,11 @@
 //! | is fresh from another member, or about one that fell silent | one, after a wait | 0.5 η |
 //! | may be old | four, after a wait | 0.5 η |
 //!
-//! The wait grows with the round trip and with this node's backlog. The wait before the first
-//! question lets the member's refutation arrive. For a verdict that may be old, that wait goes on
-//! while refutations of other members keep arriving. Without it, all members would ask all others
-//! at once when a partition heals.
+//! The wait grows with the round trip and with the time that datagrams wait in this node's socket.
+//! The wait before the first question lets the member's *refutation* arrive, its announcement that
+//! the verdict is false. For a verdict that may be old, that wait goes on while refutations of
+//! other members keep arriving. Without it, all members would ask all others at once when a
+//! partition heals.
 
 use std::time::Duration;
 

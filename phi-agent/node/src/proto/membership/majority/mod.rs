@@ -5,8 +5,8 @@
 //!
 //! A node holds the majority if its table lists more than half of the known members as up, and it
 //! has a recent [proof](tally::proof) that so many have answered. The table usually ends a majority
-//! first, but verdicts can be delayed. The proof ends it for certain. The [poll](tally::poll)
-//! decides who asks for the answers.
+//! first, but the verdicts that members are down can be delayed. The proof counts only for a fixed
+//! time, and so ends it for certain. The [poll](tally::poll) decides who asks for the answers.
 
 pub(super) mod quorum;
 pub(super) mod tally;

@@ -2,7 +2,7 @@
 //!
 //! `web1` may drop a dead `db3` only if its majority has lasted for a while, and it must emit an
 //! event when it gains or loses the majority. A single count shows neither, so this keeps the
-//! result of the last one. The quorum of observers for a verdict is another matter, in
+//! result of the last one. How many accusations make a member down is another matter, in
 //! `table::votes`.
 
 use phi_core::Timestamp;

@@ -1,12 +1,16 @@
 //! Keeps a node from filling the kernel's neighbour (ARP) table with new addresses.
 //!
-//! When `web1` joins a subnet of 2,000 members, it wants to say hello to all of them. Linux needs
-//! an entry in its neighbour table for each. If that table is full, no program on `web1` can reach
+//! When `web1` joins a subnet of 2,000 members, it wants to send each a *hello*, which begins a
+//! handshake. It also answers each hello that it gets with a *challenge*. Linux needs an entry in
+//! its neighbour table for each such address. If that table is full, no program on `web1` can reach
 //! a new address.
 //!
 //! So at most 512 new IP addresses get a hello or a challenge in any 5 s. This limit keeps hosts
 //! that do not answer from filling the table. A host that answers holds its entry for 20 to 50 s,
 //! so a subnet with more members than entries needs a larger table.
+//!
+//! Agents use the `usual` value of each limit below, and the comments describe that. Only the
+//! simulator uses `shrunk`, so that a few dozen members behave like hundreds.
 
 use std::collections::{BTreeSet, VecDeque};
 use std::net::IpAddr;
@@ -22,13 +26,16 @@ const NEIGHBOUR_TABLE_ENTRIES: SizeLimit = SizeLimit { usual: 1_024, shrunk: 32 
 /// How long a contacted address counts against the limits below.
 pub(crate) const WINDOW: Duration = Duration::from_secs(5);
 
-/// The most new addresses in one [`WINDOW`] for hellos, and the most for challenges. Together, they
-/// fill half of the neighbour table. The two limits are separate, so that a flood of
-/// unauthenticated peers cannot keep a node from its seeds.
+/// The most new addresses in one [`WINDOW`] for hellos, and the most for challenges. With the usual
+/// values, the two together fill half of the neighbour table. The two limits are separate, so that
+/// a flood of unauthenticated peers cannot keep a node from its *seeds*, the configured addresses
+/// through which it joins.
 const ADDRESSES_PER_KIND: SizeLimit = SizeLimit { usual: 256, shrunk: 28 };
 
-/// The most new addresses in one [`WINDOW`] for hellos that can wait, such as those to reported
-/// members. The rest of [`ADDRESSES_PER_KIND`] is left for seeds and neighbours.
+/// The most new addresses in one [`WINDOW`] for hellos that can wait, such as those to members that
+/// others have reported. They count as *repair*: catching up with what other members know. The rest
+/// of [`ADDRESSES_PER_KIND`] is left for seeds, and for the members that exchange heartbeats with
+/// this node.
 pub(crate) const REPAIR_MAX: SizeLimit = SizeLimit { usual: 224, shrunk: 16 };
 
 /// The addresses that were contacted lately.

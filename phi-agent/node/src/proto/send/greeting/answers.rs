@@ -1,7 +1,8 @@
 //! Tells the operator whether a seed answers the hellos of this node. No rule depends on it.
 //!
-//! If `web3` cannot join, its operator needs to know whether the seed `db1` is silent, or whether
-//! its host refuses the port because no agent runs there. One lost datagram or a restart of `db1`
+//! `web3` joins by sending *hellos*, which begin a handshake, to a configured address, its *seed*.
+//! If it cannot join, its operator needs to know whether the seed `db1` is silent, or whether its
+//! host refuses the port because no agent runs there. One lost datagram or a restart of `db1`
 //! should cause no report. So the state of a seed changes only after several hellos in a row.
 
 use crate::proto::io::SeedState;

@@ -1,8 +1,9 @@
 //! Keeps the addresses at which this node says hello, and decides when to retry or give up.
 //!
-//! `web3` must keep trying its seed `db1` forever, so that a partition can heal. But if `db1`
-//! reports a member at 10.0.0.9, that may be a lie, and `web3` must not flood that host. So each
-//! address has a [`Purpose`], which decides how long it is tried.
+//! A *hello* begins a handshake. `web3` is configured to join through `db1`, its *seed*, and must
+//! keep trying that forever, so that a partition can heal. But if `db1` reports a member at
+//! 10.0.0.9, that may be a lie, and `web3` must not flood that host. So each address has a
+//! [`Purpose`], which decides how long it is tried.
 //!
 //! ```text
 //! first hello at once, then after 0.2 s · 2ⁿ ± 15 %, at most 5 s apart
@@ -49,11 +50,12 @@ const HANDSHAKE_RETRIES_MAX: u8 = 60;
 const HELLOS_UNTIL_SILENT: u32 = 3;
 
 /// How long a reported address is tried after the last report of it. A real member is reported
-/// again and again, because the tables differ until this node has added it.
+/// again and again, because the tables of members differ until this node has added it.
 const INTRODUCTION_LIFETIME: Duration = Duration::from_secs(20);
 
-/// How long a full table keeps an address after its last hello. If a silent address were forgotten
-/// sooner, the next report of it would earn it ten more hellos.
+/// How long after its last hello an address may give way to any new one, if `CONTACTS_MAX` is
+/// reached. If a silent address were forgotten sooner, the next report of it would earn it ten more
+/// hellos.
 const SILENT_ADDRESS_MEMORY: Duration = Duration::from_hours(1);
 
 /// Why an address is tried, in rising order of importance.

@@ -1,8 +1,9 @@
 //! Sends the hellos that begin handshakes, and sets the timers that repeat them.
 //!
-//! `web3` starts with the seed `db1`, and soon learns the addresses of 1,000 members. `db1` and the
-//! addresses that `web3` saved in its last run get a hello at once. The reported addresses are too
-//! many for that, so they wait in a queue until the budget for repair has room.
+//! `web3` is configured to join through `db1`, its *seed*, and soon learns the addresses of 1,000
+//! members. `db1` and the addresses that `web3` saved in its last run get a hello at once. The
+//! reported addresses are too many for that, so they wait in a queue until there is room in the
+//! budget for *repair*, which limits all traffic for catching up with other members.
 //!
 //! [`contacts`](super::contacts) decides how often each address is tried.
 

@@ -1,9 +1,10 @@
 //! Decides whether this node has joined. All layers ask [`Join`], and none keeps its own answer.
 //!
-//! After its handshake with the seed `db1`, `web3` knows one member of perhaps 1,000. It must not
-//! draw conclusions from so small a table, such as that an unlisted member is gone. So `web3` is
-//! *steady* only when it has read the tables of a few members, and a neighbour has *agreed*: a
-//! heartbeat has shown the same digest of the table as its own.
+//! After its handshake with its *seed* `db1`, through which it is configured to join, `web3` knows
+//! one member of perhaps 1,000. It must not draw conclusions from so small a table of members, such
+//! as that an unlisted member is gone. So `web3` is *steady* only when it has read the tables of a
+//! few members, and a neighbour has *agreed*: a heartbeat has shown the same *digest*, or hash, of
+//! the table as its own.
 //!
 //! ```text
 //!              a table is read              enough are read, and a neighbour has agreed
@@ -29,16 +30,17 @@ use crate::proto::send::repair::pulls;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 
-/// The tables that the initial sync reads. Each entry needs two sources, and one of the members
-/// may have started just before this node.
+/// The tables that the initial sync reads. Two members must report each entry before it is
+/// believed, and one of the members may have started just before this node.
 const TABLES_TO_READ: usize = 3;
 
 /// Intervals without growth after which a small table counts as complete, although no neighbour has
 /// agreed. While members keep coming and going, an agreement may never happen.
 const QUIET_INTERVALS: u32 = 3;
 
-/// How much longer the join storm lasts for each known member. All of them may have started with
-/// this node, and each one keeps the seeds busy for a while.
+/// How much longer the *join storm*, in which a starting fleet may overload the seeds, lasts for
+/// each known member. All of them may have started with this node, and each one keeps the seeds
+/// busy for a while.
 const STORM_PER_MEMBER: Duration = Duration::from_millis(500);
 
 /// How far this node has come since its start, or since it was last isolated.

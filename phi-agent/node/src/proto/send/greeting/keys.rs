@@ -1,8 +1,8 @@
 //! Remembers the keys that other agents use and this node lacks, for the operator.
 //!
 //! If you add a new key on `db1` and forget `web1`, then `web1` cannot open the datagrams that
-//! `db1` seals with it. So `web1` notes the id of that key and its sender, and `phi` can say which
-//! key must be copied from where.
+//! `db1` encrypts with it. So `web1` notes the id of that key and its sender, and `phi` can say
+//! which key must be copied from where.
 
 use std::collections::VecDeque;
 use std::net::SocketAddr;

@@ -1,8 +1,8 @@
 //! Remembers which agents refuse this node, and why, so that the operator can see it.
 //!
-//! If `web3` has another cluster name than its seed `db1`, then `db1` refuses each of its
-//! handshakes, every few seconds. The operator should get one report with the reason, which stands
-//! until `db1` accepts `web3`.
+//! If `web3` has another cluster name than `db1`, through which it tries to join, then `db1`
+//! refuses each of its handshakes, every few seconds. The operator should get one report with the
+//! reason, which stands until `db1` accepts `web3`.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

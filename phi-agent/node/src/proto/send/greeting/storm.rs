@@ -1,14 +1,15 @@
 //! Relieves the seeds in a *join storm*: when a fleet starts, all its hosts contact the same few.
 //!
-//! Suppose that 1,000 hosts boot at once, and the socket of their seed `db1` overflows. To join
-//! through `db1`, `web7` would have to get a Hello, a Join and a Pull through that socket. Two
-//! rules help:
+//! Suppose that 1,000 hosts boot at once, and the socket of their *seed* `db1`, through which they
+//! are configured to join, overflows. To join through `db1`, `web7` would have to get three
+//! messages through that socket: a Hello and a Join for the handshake, and a Pull for the table of
+//! members. Two rules help:
 //!
 //! - `db1` hands `web7` over to a member that has time. Only the Hello must then reach `db1`.
 //! - Members that have joined leave a silent `db1` alone until the join storm is over.
 //!
-//! Without either rule, the simulator's row `busier-seeds-100` has false positives, and never gets
-//! a full view.
+//! Without either rule, the simulator's scenario `busier-seeds-100` declares healthy members down,
+//! and never gets all members to know each other.
 //!
 //! ```text
 //! joiner ── Hello ──▶ seed ── Introduction ──▶ member ── Hello ──▶ joiner

@@ -3,8 +3,9 @@
 //! When `web1` learns that `db1` is down, it tells its few neighbours, which tell theirs. That is
 //! not enough in two cases:
 //!
-//! - Links between neighbours are broken. So the news also goes to the helper that `web1` prefers
-//!   for reaching them, and to the members that depend on its own help.
+//! - Links between neighbours are broken. So the news also goes to the *helper* that `web1` prefers
+//!   for reaching them, a member that probes them for it, and to the members that depend on its own
+//!   help.
 //! - A partition has just healed. So some of the members that have returned get the news directly.
 //!
 //! New members are announced in batches, and only if the others would not learn of them anyway.

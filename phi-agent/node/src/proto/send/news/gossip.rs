@@ -1,10 +1,11 @@
 //! Keeps the rumors that this node is still spreading.
 //!
 //! `web1` tells its neighbours at once that `db1` is down, but any of those datagrams can be lost.
-//! So it also *piggybacks* the rumor on the next few messages that it sends anyway, such as
-//! heartbeats and probes.
+//! So it also *piggybacks* this piece of news, a *rumor*, on the next few messages that it sends
+//! anyway, such as heartbeats and probes.
 //!
-//! Only the newest rumor of each topic is kept, so the size is bounded by that of the table.
+//! Only the newest rumor of each topic is kept, so the size is bounded by that of the table of
+//! members.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -16,7 +17,8 @@ use crate::wire::{Rumor, Rumors, fit_rumors};
 /// On how many messages a rumor is piggybacked, to make up for lost datagrams.
 ///
 /// Under heavy packet loss, probes can use these up before each neighbour has the rumor. More
-/// piggybacks shorten only the slowest runs of the row `host-death-32-loss-40`, and not its median.
+/// piggybacks shorten only the slowest runs of the simulator's scenario `host-death-32-loss-40`,
+/// and not its median.
 const PIGGYBACKS_PER_RUMOR: u8 = 8;
 
 /// The bytes for rumors on a heartbeat or another message. The rest of the datagram is left for the

@@ -1,9 +1,9 @@
 //! Remembers which members help this node around broken links, and which members it helps itself.
 //!
 //! Suppose that `a1` and `b1` are in two sites that have lost each other, while `hub1` still
-//! reaches both. `a1` asks helpers to probe `b1`, and only `hub1` can answer with a *vouch*: "I
-//! still hear `b1`". Helpers that are drawn at random rarely include `hub1`, so both sides remember
-//! it:
+//! reaches both. `a1` asks other members, its *helpers*, to probe `b1`, and only `hub1` can answer
+//! with a *vouch*: "I still hear `b1`". Helpers that are drawn at random rarely include `hub1`, so
+//! both sides remember it:
 //!
 //! - `a1` keeps the member that vouched last as its *preferred helper*, and asks it each time.
 //! - `hub1` keeps the members that keep asking it, such as `a1`, as its *dependants*.

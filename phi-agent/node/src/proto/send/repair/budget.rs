@@ -1,12 +1,14 @@
-//! Limits all *repair* of a node together: handshakes, pulls of tables, and records.
+//! Limits all *repair* of a node together: the traffic with which it catches up with other members.
 //!
-//! When 1,000 hosts start at once, `web1` needs a handshake with each, and many ask it for its
-//! table. At full speed, that would fill the sockets, and heartbeats would be lost behind it.
+//! Repair consists of handshakes, *pulls* (requests for a table of members), and *records* (the
+//! data that members publish about themselves). When 1,000 hosts start at once, `web1` needs a
+//! handshake with each, and many ask it for its table. At full speed, that would fill the sockets,
+//! and heartbeats would be lost behind it.
 //!
 //! So `web1` keeps few requests in flight, and only an answer or a timeout makes room for the next
 //! one. Repair thus slows down by itself when the hosts or the network do. Answers to other members
-//! come out of token buckets. Heartbeats, refutations and the probes of observers never ask for the
-//! budget.
+//! come out of token buckets. Heartbeats, the probes of a watched member, and *refutations*, with
+//! which a member contradicts a false claim about it, never ask for the budget.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -30,12 +32,13 @@ const ANSWER_DATAGRAMS: Rate = Rate::per_second(32, 256);
 const FIRST_ANSWER_DATAGRAMS: Rate =
     Rate { burst: ANSWER_DATAGRAMS.burst + 128, ..ANSWER_DATAGRAMS };
 
-/// The share of the same bucket for members that have left, and for tombstones. Those can be
-/// thousands, so they leave half of the bucket to what a node needs in order to join.
+/// The share of the same bucket for members that have left, and for the notes that members were
+/// forgotten. Those can be thousands, so they leave half of the bucket to what a node needs in
+/// order to join.
 const HISTORY_DATAGRAMS: Rate = Rate { burst: ANSWER_DATAGRAMS.burst / 2, ..ANSWER_DATAGRAMS };
 
-/// The datagrams of records with values. They have their own bucket, so that they cannot use up the
-/// one for tables.
+/// The datagrams of records with a program's key-value pairs. They have their own bucket, so that
+/// they cannot use up the one for tables.
 const VALUE_DATAGRAMS: Rate = Rate::per_second(128, 256);
 
 /// A node is *behind* if datagrams wait this long in its socket. It then sheds requests, so that
@@ -61,8 +64,8 @@ const UNREAD_UNTIL_PAUSE: Duration = Duration::from_secs(2);
 /// flood of such reports from causing a flood of probes.
 const PROBES_OF_RETURNED: Rate = Rate::per_second(8, 32);
 
-/// The datagrams with gossip for suspects. A few members that have lost a large cluster suspect all
-/// of it, and would tell each suspect about each other one.
+/// The datagrams with gossip for members that are suspected of having failed. A few members that
+/// have lost a large cluster suspect all of it, and would tell each suspect about each other one.
 const GOSSIP_FOR_SUSPECTS: Rate = Rate::per_second(128, 512);
 
 /// The extra copies of news for members that have just returned. In a storm of refutations, all

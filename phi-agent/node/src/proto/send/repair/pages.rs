@@ -1,8 +1,9 @@
 //! Answers a pull with *pages*: datagrams that each list some members of the table.
 //!
-//! `web3` joins, and pulls the table of `db1`. With thousands of members, the budget may not allow
-//! the whole answer at once. `web3` must still learn of each member that is away or down, because
-//! those count against its majority. So the pages come in this order:
+//! `web3` joins, and *pulls*, or asks for, the table of `db1`. With thousands of members, the limit
+//! on the traffic of `db1` may not allow the whole answer at once. `web3` must still learn of each
+//! member that is away or down, because those count against its majority. So the pages come in this
+//! order:
 //!
 //! ```text
 //! away and down │ present │ left
@@ -10,10 +11,12 @@
 //!                  the asker's initial sync
 //! ```
 //!
-//! Digests cover only present members, so none would show that `web3` lacks an absent one. Absent
-//! members therefore come first, and go on in later beats if they do not fit into one burst.
-//! Present members that do not fit are left to the next pull. Members that have left do not count
-//! for the majority, so however many there are, they delay no join.
+//! The *initial sync* is the reading of whole tables with which `web3` joins. Later, neighbours
+//! only compare hashes of their tables. Those cover only present members, so none would show that
+//! `web3` lacks an absent one. Absent members therefore come first, and go on in later heartbeat
+//! intervals if they do not fit into one burst. Present members that do not fit are left to the
+//! next pull. Members that have left do not count for the majority, so however many there are, they
+//! delay no join.
 
 use super::transfers::{Section, Transfer, Wanted};
 use crate::ident::NodeId;

@@ -1,9 +1,9 @@
 //! Decides which member is asked for its table next, and when. One pull is in flight at a time.
 //!
-//! While a cluster forms, the table of `web1` differs from its neighbours' all the time. A pull
-//! that brings new members is worth repeating soon. But each answer also has entries that `web1`
-//! knows already, which are wasted traffic. So the pause after a pull grows with that waste (η is
-//! the heartbeat interval):
+//! A *pull* is such a request for the table of members. While a cluster forms, the table of `web1`
+//! differs from its neighbours' all the time. A pull that brings new members is worth repeating
+//! soon. But each answer also has entries that `web1` knows already, which are wasted traffic. So
+//! the pause after a pull grows with that waste (η is the heartbeat interval):
 //!
 //! ```text
 //! pause after a pull with news = 0.001 η · (1 + entries that were known)
@@ -11,7 +11,7 @@
 //! ```
 //!
 //! Useless entries thus cost about the same traffic in a cluster of any size. Without the pause
-//! after a pull with news, the simulator's row `form-320` takes twice as long.
+//! after a pull with news, the simulator's scenario `form-320` takes twice as long.
 
 use std::collections::VecDeque;
 use std::time::Duration;

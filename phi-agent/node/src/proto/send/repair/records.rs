@@ -1,8 +1,9 @@
 //! Sends packets of *records*: what each member publishes about itself, such as its services.
 //!
 //! When `lb1` starts in a large cluster, it needs the record of each member, just when it also
-//! needs handshakes and tables. So pulls of records and their answers share the
-//! [budget](super::budget) for repair. They cannot use its reserve for the first page of a table.
+//! needs handshakes and tables. So *pulls*, or requests, of records and their answers share one
+//! [budget](super::budget) with that other traffic for catching up. They cannot use its reserve for
+//! the first datagram of a table of members.
 //!
 //! The `records` layer decides what to send. This file only sends it, and asks the budget.
 

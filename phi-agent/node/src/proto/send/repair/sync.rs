@@ -1,8 +1,9 @@
-//! Notices that the tables of two members differ, and starts or answers a pull (anti-entropy).
+//! Notices that the tables of two members differ, and starts or answers a *pull*: a request for the
+//! parts that differ.
 //!
-//! `web1` has missed the rumor that `db7` joined. Each heartbeat of its neighbour `web2` carries a
-//! hash of the table, so `web1` sees a difference. It sends the hashes of the 16 parts of its own
-//! table, and `web2` answers with the members in the parts that differ:
+//! `web1` has missed the news that `db7` joined. Each heartbeat of its neighbour `web2` carries a
+//! hash of the table of members, so `web1` sees a difference. It sends the hashes of the 16 parts
+//! of its own table, and `web2` answers with the members in the parts that differ:
 //!
 //! ```text
 //!  web2 ── heartbeat(hash) ──▶ web1    differs: twice, or at the first heartbeat
@@ -23,8 +24,9 @@ use crate::proto::table::{Member, Sender, Table, digest};
 use crate::proto::timing;
 use crate::wire::{Digest, Message, Page, Pull};
 
-/// The pulls that one helper should get in a beat, if all members prefer it because it is their
-/// only way around broken links. That is half of its budget for answers, which records need too.
+/// The pulls that one member should get in a *beat*, or heartbeat interval, if it is the *preferred
+/// helper* of all others: their only way around broken links. That is half of its budget for
+/// answers, which the data that members publish about themselves needs too.
 const HELPER_PULLS_PER_BEAT: u64 = 16;
 /// The most beats between two pulls from the preferred helper. Even in a large cluster, this node
 /// may be the only one that needs that helper, and its news should not be later than this.

@@ -1,9 +1,10 @@
-//! Remembers the answers to pulls that did not fit into one burst, so that later beats continue
-//! them.
+//! Remembers the tables that did not fit into one burst, so that later heartbeat intervals send the
+//! rest.
 //!
-//! `web3` pulls the table of `db1`, which lists 2,000 members that are down. The budget of `db1`
-//! runs out in the middle. If each pull began again with the first member, `web3` would never get
-//! the last ones. So `db1` keeps a [`Transfer`] with the last member that it has sent.
+//! `web3` *pulls*, or asks for, the table of `db1`, which lists 2,000 members that are down. The
+//! traffic budget of `db1` runs out in the middle. If each pull began again with the first member,
+//! `web3` would never get the last ones. So `db1` keeps a [`Transfer`] with the last member that it
+//! has sent.
 
 use std::collections::VecDeque;
 

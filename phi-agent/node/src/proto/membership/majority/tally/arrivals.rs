@@ -1,9 +1,11 @@
-//! Remembers when the recent proofs have arrived.
+//! Remembers when the recent proofs of this node's majority have arrived.
 //!
-//! `web1` calls the services of a dead `db1` failed only if the verdict still stands some time
-//! after a newer proof has arrived. If a partition has just healed, the witnesses need that time to
-//! withdraw their results. The date of a proof says only when its questions were sent, so the
-//! arrival is recorded here.
+//! A *proof* shows that more than half of the members have answered, and so are on the side of
+//! `web1` in any partition. `web1` calls the services of `db1` failed only if its verdict, that
+//! `db1` is down, still stands some time after a newer proof has arrived. If a partition has just
+//! healed, the *witnesses*, which have tried in vain to connect to the host of `db1`, need that
+//! time to withdraw their results. The date of a proof says only when its questions were sent, so
+//! the arrival is recorded here.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -11,11 +13,11 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 /// How long the time of an arrival is kept. An older proof counts as if it had always been there.
-/// So no verdict waits longer than this, even for a host with a longer interval.
+/// So no verdict waits longer than this, even for a host with a longer heartbeat interval.
 const ARRIVAL_KEPT_FOR: Duration = Duration::from_mins(1);
 
 /// Proofs that arrive closer together than this share an entry, which bounds the list. A node that
-/// collects gets a new proof with each answer.
+/// asks the members itself gets a new proof with each answer.
 const ARRIVAL_RESOLUTION: Duration = Duration::from_millis(20);
 
 #[derive(Debug, Default)]

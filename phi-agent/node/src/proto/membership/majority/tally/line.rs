@@ -1,9 +1,11 @@
 //! Fixes the order in which members take over collecting the proof of the majority.
 //!
-//! In a large cluster, one member, say `db1`, collects the proof for all. If `db1` dies, the others
-//! must not all start probing at once. So the 16 members with the lowest ids that are up stand in
-//! *line*, whether they answer or not. The further back a node stands, the older it lets its proof
-//! get before it acts:
+//! A node holds a majority only while it has a recent *proof*: answers from more than half of the
+//! members. In a large cluster, one member, say `db1`, collects the proof for all. If `db1` dies,
+//! the others must not all start probing at once. So the 16 members with the lowest ids that are up
+//! stand in *line*, whether they answer or not. The further back a node stands, the older it lets
+//! its proof get before it acts. It first tries to *pick up* a newer proof from other members, and
+//! then collects the answers itself. The ages are in heartbeat intervals:
 //!
 //! | position in line | picks a proof up | collects answers | probes in an interval |
 //! |---|---|---|---|
@@ -23,7 +25,8 @@ use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 
 /// The members in line. Each side of a partition needs one of them to collect its proof. Ids are
-/// random, so only one split into halves in 65,536 leaves a given half without any.
+/// random, so only one split into halves in 65,536 leaves a given half without any. Only the
+/// simulator uses `shrunk`, a smaller number with which a few dozen members behave like hundreds.
 pub(super) const MEMBERS_IN_LINE: SizeLimit = SizeLimit { usual: 16, shrunk: 8 };
 
 /// The ages of its proof at which a node acts.

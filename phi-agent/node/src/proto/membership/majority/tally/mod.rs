@@ -1,7 +1,9 @@
 //! Keeps all that this node has collected towards its majority in step with the table.
 //!
-//! When `db1` goes down or is forgotten, `web1` must drop its answer, stop waiting for it, and
-//! perhaps choose another spare. [`Tally`] passes each such change to these parts:
+//! `web1` holds a majority only while it has a *proof*: recent answers from more than half of the
+//! members. When `db1` goes down or is forgotten, `web1` must drop its answer, stop waiting for it,
+//! and perhaps choose another *spare*, a member that it keeps ready to pass it a proof. [`Tally`]
+//! passes each such change to these parts:
 //!
 //! | module | what it holds |
 //! |---|---|

@@ -1,9 +1,10 @@
 //! Decides which members this node asks for a proof of its majority, and when.
 //!
-//! Among 1,000 members, `web1` needs recent answers from 500. If each member collected those
-//! itself, the probes would overload the cluster. So the first member in [line](mod@line) collects
-//! them, and its proof travels to all others with the heartbeats. Up to nine members need only
-//! their heartbeats.
+//! Among 1,000 members, `web1` needs recent answers from 500, its *proof*, or it loses its
+//! majority. If each member collected those itself, the probes would overload the cluster. So a few
+//! members stand in a fixed order, the [line](mod@line). The first in line collects the answers,
+//! and its proof travels to all others with the heartbeats. Up to nine members need only their
+//! heartbeats.
 //!
 //! If the proof of `web1` gets old, `web1` first tries to *pick up* a newer one from a few members,
 //! and then *collects* answers itself. Only a node with a *turn*, which means a position in line,
@@ -29,8 +30,9 @@ use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing::{self, Permille};
 
-/// The most questions in one beat. A late proof makes all members ask at once, often because the
-/// cluster is overloaded, so each may add only a little work.
+/// The most questions in one *beat*, or heartbeat interval. A late proof makes all members ask at
+/// once, often because the cluster is overloaded, so each may add only a little work. Here and
+/// below, only the simulator uses `shrunk`, so that a few dozen members behave like hundreds.
 const QUESTIONS_PER_BEAT: SizeLimit = SizeLimit { usual: 8, shrunk: 4 };
 /// The most questions in one beat for a node that cannot count on picking a proof up: it is in
 /// line, lists no majority, or has a program waiting. The probes of a turn do not count.
@@ -50,11 +52,12 @@ const MEMBERS_AHEAD_PROBED: usize = 3;
 const ANSWER_AGE_MAX: Permille = Permille::new(8_500);
 
 /// The unanswered questions after which a member counts as silent. It is then asked last and
-/// through helpers, so that the questions go to members that can answer.
+/// through *helpers*, other members that probe it for this node, so that the questions go to
+/// members that can answer.
 const UNANSWERED_UNTIL_SILENT: u32 = 3;
 
-/// The silent members that are asked in one pass, unless a preferred helper is known to reach them.
-/// They are probably dead, and each costs several datagrams.
+/// The silent members that are asked in one pass, unless the helper that last succeeded is known to
+/// reach them. They are probably dead, and each costs several datagrams.
 const SILENT_MEMBERS_PER_PASS: usize = 4;
 
 /// The random helpers that probe each of those members, in case only the direct link is broken.

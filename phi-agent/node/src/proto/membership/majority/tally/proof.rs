@@ -9,19 +9,21 @@
 //! other, directly or through others. That is transitive. There are three ways to learn of links:
 //!
 //! 1. An answer links its sender, since this node sent the question.
-//! 2. A vouch links its subject to the helper, and so to this node if the helper is linked.
+//! 2. A *vouch* is the report of a member, the *helper*, that it hears a third one. It links that
+//!    one to the helper, and so to this node if the helper is linked.
 //! 3. An answer can pass on the proof of its sender, which then holds for this node too.
 //!
 //! A [`Proof`] says that more than half of the known members are linked since some time. It counts
-//! for one lease from then. No two members are linked across a cut that is older than their link.
-//! So one lease after a cut, each proof that counts has members of one side only, and two sides
-//! cannot both have more than half. That holds if both sides have known the same members for a
-//! lease, and no member lies.
+//! for a fixed time from then, the *lease*: 12.25 s by default. Without a proof that counts, a node
+//! has no majority. No two members are linked across a cut that is older than their link. So one
+//! lease after a cut, each proof that counts has members of one side only, and two sides cannot
+//! both have more than half. That holds if both sides have known the same members for a lease, and
+//! no member lies.
 //!
 //! Each date is a time on this node's clock, and never later than the truth, with three exceptions:
 //!
-//! - A handshake has no echo of the time. If it is dated by the age of the other process, its time
-//!   on the way extends the lease.
+//! - A handshake has no *echo*: it does not repeat the time of the question that it answers. If it
+//!   is dated by the age of the other process, its time on the way extends the lease.
 //! - A vouch has no echo, so its time on the way extends the lease. So does a stop of its helper's
 //!   clock, by at most [`HELPER_GAP_MAX`]: a longer one leaves a gap in the helper's answers.
 //! - A host whose clock has stood still takes its proof for younger than it is. Others refuse that
@@ -30,7 +32,8 @@
 //!   still echo questions from before the stop. But no date gets later than such a question. So at
 //!   worst the lease starts again when that host resumes.
 //!
-//! Nothing here depends on a verdict, a stall or a watch. Dropping an answer is always safe.
+//! Nothing here depends on how failures are detected, or on the rules that delay that. Dropping an
+//! answer is always safe.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,9 +1,14 @@
 //! Keeps a few members ready that can pass a proof on to this node if its neighbours cannot.
 //!
-//! `web1` takes over a proof from `db1` only if it has seen the clock of `db1` running since before
-//! that proof. The heartbeats show it the clocks of four neighbours, and a partition can cut it off
-//! from them all. In a large cluster, it would then be too late to read other clocks or to collect
-//! a proof. So each node reads the clocks of a few more members, its *spares*, in advance.
+//! `web1` holds a majority only while it has a recent *proof* that more than half of the members
+//! have answered. Without one, it must assume that it is on the smaller side of a partition. In a
+//! large cluster, one member collects the proof, and the others pass it on.
+//!
+//! `db1` passes a proof to `web1`, and says how old it is. If `db1` was suspended meanwhile, that
+//! age is too low. So `web1` takes the proof only if it has seen the clock of `db1` running since
+//! before that proof. The heartbeats show it the clocks of four neighbours, and a partition can cut
+//! it off from them all. In a large cluster, it would then be too late to read other clocks or to
+//! collect a proof. So each node reads the clocks of a few more members, its *spares*, in advance.
 
 use std::collections::BTreeMap;
 
@@ -19,8 +24,8 @@ use crate::proto::timing::Permille;
 /// The spares of each node. If half of the members are cut off, one node in 65,536 loses them all.
 const SPARES: usize = 16;
 
-/// The time between two probes of a spare: 600 intervals. Its clock drifts, so one reading does not
-/// last forever.
+/// The time between two probes of a spare: 600 heartbeat intervals. Its clock drifts, so one
+/// reading does not last forever.
 const CLOCK_PROBE_SPACING: Permille = Permille::new(600_000);
 
 /// The time before the first probe of a spare: five intervals. A member that keeps changing would
