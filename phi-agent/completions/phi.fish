@@ -124,7 +124,7 @@ complete -c phi -n "__fish_phi_using_subcommand leave" -l json -d 'Print the age
 complete -c phi -n "__fish_phi_using_subcommand leave" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand forget" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand forget" -l without-majority -d 'Remove the member even if this host cannot reach a majority of the cluster'
-complete -c phi -n "__fish_phi_using_subcommand forget" -l json -d 'Print the last known state of the member as JSON'
+complete -c phi -n "__fish_phi_using_subcommand forget" -l json -d 'Print the last known state of each member as JSON'
 complete -c phi -n "__fish_phi_using_subcommand forget" -s h -l help -d 'Print help'
 complete -c phi -n "__fish_phi_using_subcommand key; and not __fish_seen_subcommand_from new help" -l socket -d 'Socket of the local agent [default: the same as for `phi run`]' -r -F
 complete -c phi -n "__fish_phi_using_subcommand key; and not __fish_seen_subcommand_from new help" -l json -d 'Print JSON'
