@@ -2,6 +2,7 @@
 
 use phi_node::ident::Name;
 use phi_node::internal::proto::AWAY_MAX;
+use phi_node::internal::services::ServiceState;
 
 use super::exit::{self, Exit};
 use super::{SocketArg, connect};
@@ -9,6 +10,7 @@ use crate::api::leave::LeaveOutcome;
 use crate::diagnosis::words::few;
 use crate::settings::HumanDuration;
 use crate::views::own::SelfView;
+use crate::views::services::{ServiceView, ServicesView};
 
 #[derive(Debug, clap::Args)]
 #[command(after_help = AFTER_HELP)]
@@ -31,6 +33,9 @@ The agent leaves the cluster permanently, and the other members show it as `left
 With --back-within, they show it as `away`, and raise an alert only if it is not back in time:
 
   phi leave --back-within 30m && reboot
+
+In both cases, the services of this host leave the lists of `phi available`, even if they keep
+running. The command names those that are healthy.
 
 The agent waits about six seconds for a member to confirm. If it lists members as up and none
 confirms, the command warns, or with --back-within exits with 1. The same exit code means that the
@@ -74,6 +79,8 @@ async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
             "{link} Until it is back, they report each other as down, and can lose their majority"
         ));
     }
+    // These are needed only for a note, so an error must not keep the agent from leaving.
+    let services = client.services(false).await.ok();
     let response = client.leave(args.back_within.map(|time| time.0)).await?;
     let name = &own.name;
     let is_unconfirmed = response.outcome == LeaveOutcome::Unconfirmed;
@@ -86,15 +93,19 @@ async fn try_run(args: &LeaveArgs) -> Result<Exit, Exit> {
         None => format!("{name} has left.\n"),
     };
     let printed = exit::print(&text);
+    let is_maintenance = args.back_within.is_some();
+    if let Some(note) = services.and_then(|all| unlisted(&own, &all, is_maintenance)) {
+        exit::warn(&note);
+    }
     // A warning would not stop `phi leave --back-within 30m && reboot`.
-    if is_unconfirmed && args.back_within.is_some() {
+    if is_unconfirmed && is_maintenance {
         return Err(Exit::Failed(format!(
             "no member has confirmed the maintenance, so the others may report {name} as down, \
              and start a failover. Do not reboot yet. Check the network, start the agent, and \
              repeat this command"
         )));
     }
-    if let Some(warning) = warning(&own, response.outcome, args.back_within.is_some()) {
+    if let Some(warning) = warning(&own, response.outcome, is_maintenance) {
         exit::warn(&warning);
     }
     Ok(printed)
@@ -110,6 +121,30 @@ fn only_link(own: &SelfView) -> Option<String> {
     let (name, groups) = (&own.name, groups.join(", "));
     (!groups.is_empty())
         .then(|| format!("These groups reach each other only through {name}: {groups}."))
+}
+
+/// Names the healthy services that the leave takes out of the lists. `all` is from just before it.
+fn unlisted(own: &SelfView, all: &ServicesView, is_maintenance: bool) -> Option<String> {
+    // No proxy on another host sends requests to a job, or to a server on loopback.
+    let takes_requests = |service: &&ServiceView| {
+        service.state == ServiceState::Up && !service.is_declared_job() && !service.local_only
+    };
+    let local = all.services.iter().filter(|service| service.id == own.id);
+    let path = |service: &ServiceView| format!("{}/{}", own.name, service.service);
+    let paths: Vec<String> = local.filter(takes_requests).map(path).collect();
+    if paths.is_empty() {
+        return None;
+    }
+    let outlook = if is_maintenance {
+        "That ends when the agent is back"
+    } else {
+        "To undo that, start the agent again. To serve without phi, give the proxy a static entry"
+    };
+    Some(format!(
+        "`phi available` no longer lists {}, so proxies that follow it send no requests there. \
+         {outlook}",
+        few(&paths)
+    ))
 }
 
 /// Returns which members may have missed the leave. `own` is from just before it.

@@ -1,6 +1,9 @@
 //! Goal: the operator learns whether a member has confirmed a stop, and can end the wait for that.
+//! A leave also says which servers it takes out of the lists.
 
-use super::declared::ask;
+use std::sync::Arc;
+
+use super::declared::{ask, serve, until, with_settings};
 use super::lists::wait_for;
 use super::*;
 
@@ -42,6 +45,36 @@ fn each_leave_says_whether_a_member_has_confirmed_it_and_warns_without_a_majorit
     single.logged(&["Listening"]);
     let (code, _, warning) = ask(&single, "leave --back-within 1h");
     assert_eq!((code, warning.as_str()), (0, ""));
+}
+
+/// Method: each host has a healthy server, a broken one, and a job that has succeeded.
+#[test]
+fn a_leave_names_the_healthy_servers_that_it_takes_out_of_the_lists() {
+    let proxy = Running::start("proxy", &[]);
+    let (seed, port, user) = (proxy.addr(), serve(Arc::default()), nix::unistd::geteuid());
+    let job = format!("[services.backup]\nuser = '{user}'\nevery = '1h'\ngrace = '1h'");
+    let settings = format!("[services.web]\nport = {port}\n[services.broken]\nport = 1\n{job}");
+    let [one, two] = ["one", "two"].map(|name| with_settings(name, &settings, &["--seed", &seed]));
+    for host in [&one, &two] {
+        wait_for("the job has run", || ask(host, "beat backup").0 == 0);
+    }
+    for agent in [&one, &two, &proxy] {
+        until(agent, |all| all.iter().filter(|service| service["state"] == "up").count() == 4);
+    }
+    for (host, name, command, outlook) in [
+        (&one, "one", "leave", "static entry"),
+        (&two, "two", "leave --back-within 1h", "when the agent is back"),
+    ] {
+        let is_listed = || ask(&proxy, "available /web").1.contains(name);
+        wait_for("it is listed", is_listed);
+        let (code, _, note) = ask(host, command);
+        assert_eq!(code, 0, "{note}");
+        assert!(note.contains(&format!("no longer lists {name}/web, so")), "{note}");
+        assert!(note.contains(outlook), "{note}");
+        wait_for("the note is true", || !is_listed());
+    }
+    let (_, _, note) = ask(&proxy, "leave");
+    assert!(!note.contains("no longer lists"), "it has no servers: {note}");
 }
 
 #[test]
