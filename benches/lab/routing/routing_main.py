@@ -23,7 +23,8 @@ from testbed import run
 
 ROOT = Path(__file__).resolve().parents[3]
 RESULTS = ROOT / "benches/results/routing.json"
-GUIDE = "phi-agent/docs/guides/route.md"
+# The second page has a variant of the handler. Up to 0.15.0, the guide itself had that.
+GUIDE = ("phi-agent/docs/guides/route.md", "phi-agent/recipes/nginx/README.md")
 # The start of a trial needs most of its CPU time, so no two begin together.
 STAGGER_S = 4
 
@@ -68,7 +69,8 @@ def version(program: Path) -> str:
 
 def earlier_release(argument: str) -> Release:
     commit, _, path = argument.partition("=")
-    guide = run("git", "-C", str(ROOT), "show", f"{commit}:{GUIDE}")
+    pages = run("git", "-C", str(ROOT), "ls-tree", "--name-only", commit, *GUIDE).split()
+    guide = run("git", "-C", str(ROOT), "show", *(f"{commit}:{page}" for page in pages))
     return Release(version(Path(path)), Path(path).resolve(), guide)
 
 
@@ -78,7 +80,7 @@ def parse_arguments() -> argparse.Namespace:
     parser.add_argument(
         "earlier", nargs="+", type=earlier_release, help="COMMIT=PROGRAM, the oldest first"
     )
-    parser.add_argument("--guide", type=Path, default=ROOT / GUIDE, help="another routing guide")
+    parser.add_argument("--guide", type=Path, help="another routing guide")
     parser.add_argument("--only", default="", help="a regular expression for the rows to run again")
     parser.add_argument("--at-once", type=int, default=4 * (os.cpu_count() or 1), help="trials")
     parser.add_argument("--out", type=Path, default=RESULTS, help="where to save all counts")
@@ -93,7 +95,8 @@ def save(path: Path, rows: dict[str, Row], *, keeps_others: bool) -> None:
 
 def main() -> int:
     arguments = parse_arguments()
-    new = Release(NEW, arguments.phi.resolve(), arguments.guide.read_text())
+    pages = [arguments.guide] if arguments.guide else [ROOT / page for page in GUIDE]
+    new = Release(NEW, arguments.phi.resolve(), "".join(page.read_text() for page in pages))
     releases = [*arguments.earlier, new]
     cases = {f"{it.title} ({size})": (it, size) for it in SITUATIONS for size in it.sizes}
     cases = {title: case for title, case in cases.items() if re.search(arguments.only, title)}

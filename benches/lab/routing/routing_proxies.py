@@ -85,7 +85,7 @@ class Nginx:
 
     def follow_phi(self, guide: str) -> None:
         """Starts the command of the guide, which runs the handler at each change of the list."""
-        (command,) = re.findall(r"ExecStart=(.*)", guide)
+        (command,) = re.findall(r"(?m)^ *ExecStart=(.*)", guide)
         command = command.replace("/usr/local/bin/update-upstream", f"{self.folder}/handler")
         self.host.start(f"{self.name}-list.log", f"env PATH={self.folder}:$PATH {command}")
 

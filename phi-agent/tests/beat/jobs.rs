@@ -15,7 +15,7 @@ fn status(host: &Host) -> String {
 
 #[test]
 fn the_guide_declares_a_job_and_allows_for_a_night_of_25_hours() {
-    let guide = include_str!("../../docs/guides/services.md");
+    let guide = include_str!("../../docs/guides/jobs.md");
     let table = guide.split("```").find_map(|block| block.strip_prefix("toml\n[services.backup]"));
     let host = Host::with_settings(&format!("[services.job]{}", table.expect("a table")));
     until("it is due", || status(&host).contains("Due   a successful run, by "));

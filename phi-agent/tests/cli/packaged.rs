@@ -91,9 +91,10 @@ fn the_package_refuses_an_upgrade_while_the_failover_recipe_is_in_use() {
         let message = refusal(file, text, running).expect(file);
         let (found, steps) = message.split_once("1. On the standby").expect("the steps");
         assert!(found.contains(named), "{message}");
-        // Users of the tarball find the same commands in the changelog.
+        // Users of the tarball find the same commands in the guide.
+        let guide = include_str!("../../docs/guides/postgresql.md");
         for command in steps.lines().filter_map(|line| line.strip_prefix("     ")) {
-            assert!(include_str!("../../../CHANGELOG.md").contains(command), "{command}");
+            assert!(guide.contains(command), "{command}");
         }
     }
 }

@@ -23,7 +23,7 @@ class Job:
     def __init__(self, host: Host, name: str) -> None:
         self.host, self.name = host, name
         self.script = host.folder / f"{name}.sh"
-        table = blocks("A job")[0].replace("services.backup", f"services.{name}")
+        table = blocks("1. Declare the job")[0].replace("services.backup", f"services.{name}")
         self.table = table.replace("24h", f"{EVERY_S}s").replace("2h", f"{GRACE_S}s")
         self.file = host.folder / "services.d" / f"{name}.toml"
 

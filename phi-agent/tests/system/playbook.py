@@ -1,4 +1,4 @@
-"""Runs the Ansible playbook of the install guide over SSH, on hosts with real systemd."""
+"""Runs the Ansible playbook of the guide to fleets over SSH, on hosts with real systemd."""
 
 import json
 import re
@@ -19,7 +19,7 @@ RUN_TIMEOUT_S = 900
 
 def prepare(hosts: Site) -> None:
     """Lets db1 log in to all hosts, and gives it the files that the guide names."""
-    [playbook] = re.findall(r"(?s)```yaml\n(.*?)```", (CRATE / "docs/guides/install.md").read_text())
+    [playbook] = re.findall(r"(?s)```yaml\n(.*?)```", (CRATE / "docs/guides/fleet.md").read_text())
     control = hosts["db1"]
     control.write("/root/site.yml", playbook)
     control.write("/root/.ssh/config", "StrictHostKeyChecking accept-new\n")

@@ -7,6 +7,7 @@ within a minute, the time limits are seconds, and the script has a trap, locks i
 import json
 import os
 import re
+import textwrap
 import time
 from abc import ABC, abstractmethod
 from concurrent.futures import ThreadPoolExecutor
@@ -16,7 +17,8 @@ from typing import Any
 from systemd_hosts import Site, SystemdHost, site
 from testbed import RECIPES, Figures, until
 
-GUIDE = (RECIPES.parent / "docs/guides/services.md").read_text()
+GUIDES = [RECIPES.parent / "docs/guides" / page for page in ("jobs.md", "services.md")]
+GUIDE = "".join(page.read_text() for page in GUIDES)
 UNITS = "/etc/systemd/system"
 # The second step of the script's pipe writes this file.
 OUTPUT = "/srv/backups/data.tar.gz.new"
@@ -29,14 +31,15 @@ SLOW_TO_STOP = "#!/bin/sh\ntrap 'sleep 2; exit 0' TERM\nsleep 9999 &\nwait\n"
 
 
 def blocks(heading: str) -> list[str]:
-    """Returns the code blocks between this heading of the guide and the next one."""
+    """Returns the files and scripts between this heading of the guides and the next one."""
     section = GUIDE.split(f"## {heading}\n")[1].split("\n##")[0]
-    return re.findall(r"(?s)```\w+\n(.*?)```", section)
+    found = re.findall(r"(?ms)^ *```(\w+)\n(.*?)^ *```", section)
+    return [textwrap.dedent(block) for kind, block in found if kind != "console"]
 
 
 def quoted(start: str) -> str:
-    """Returns the first code in the guide's text that begins like this."""
-    code: str = re.findall(rf"`({re.escape(start)}[^`]*)`", GUIDE)[0]
+    """Returns the first code in the guides' text, or after a prompt, that begins like this."""
+    code: str = re.findall(rf"(?:`|# )({re.escape(start)}[^`\n]*)", GUIDE)[0]
     return code
 
 
@@ -133,8 +136,8 @@ class Observers:
 
 def set_up_job(scheduler: Scheduler) -> None:
     host = scheduler.host
-    (table,) = blocks("A job")
-    (script,) = blocks("Put the steps into a script")
+    (table,) = blocks("1. Declare the job")
+    (script,) = blocks("2. Put the steps into a script")
     # Many scripts have such a lock, which must not meet that of the cron line.
     own_lock = 'exec 9<"$0"; flock -n 9 || exit 0\n'
     additions = f"trap 'exit 0' TERM\n{own_lock}echo run >>/srv/backups/runs\n"
