@@ -50,7 +50,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "FILE", default_value = "benches/docs/traffic.svg")]
     picture: PathBuf,
     /// The page with the table, between the lines `<!-- traffic -->` and `<!-- /traffic -->`
-    #[arg(long, value_name = "FILE", default_value = "phi-agent/docs/design/results.md")]
+    #[arg(long, value_name = "FILE", default_value = "benches/docs/agent.md")]
     page: PathBuf,
 }
 
@@ -132,8 +132,7 @@ mod tests {
         let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("../..");
         let read = |path| fs::read_to_string(root.join(path)).expect(path);
         let points = points::parse(&read("benches/results/traffic.jsonl")).expect("points");
-        let (svg, page) =
-            (read("benches/docs/traffic.svg"), read("phi-agent/docs/design/results.md"));
+        let (svg, page) = (read("benches/docs/traffic.svg"), read("benches/docs/agent.md"));
         assert!(picture::draw(&points).expect("points") == svg, "the picture is out of date");
         assert!(page.contains(&points::table(&points)), "the table is out of date");
         for point in points.iter().filter(|point| point.seconds().is_finite()) {
