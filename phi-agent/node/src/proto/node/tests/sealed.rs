@@ -105,7 +105,8 @@ fn long_a_changed_bit_has_no_effect() {
     make_trouble(&mut net);
     let kinds: BTreeSet<u8> =
         net.transmissions.iter().map(|(.., sent)| kind_number(sent)).collect();
-    assert_eq!(kinds, (1..=15).chain([17]).collect(), "no member asks for a report");
+    let expected = [1, 2, 3, 5, 7, 8, 12, 13].into_iter().chain(17..=23).collect();
+    assert_eq!(kinds, expected, "no member asks for a report or about an address");
     let dropped = &net.node(1).stats().dropped;
     assert!(dropped.get(&DropReason::Unopened) > Some(&1_000), "{dropped:?}");
     assert_eq!(net.holds(1, 2), Some(Liveness::Up));
