@@ -43,14 +43,17 @@ const ACCEPTABLE_PAUSE_INTERVALS: u32 = 2;
 const MIN_STD_DEV_DIVISOR: u32 = 4;
 
 /// The tolerated pause in intervals of the subject, unless a profile or the operator sets another.
+/// It sets the silence timeout with either model, whereas the acceptable pause above only shifts
+/// the φ of the normal model.
 const TOLERATED_INTERVALS: u32 = 2;
 
 /// How much longer the silence timeout is than the tolerated pause, in quarters of an interval. A
 /// pause can begin one interval after the last heartbeat. The fifth quarter is for normal delays.
 const PATIENCE_QUARTERS: u32 = 5;
 
-/// How much longer than the silence timeout φ can hold back the verdict that a member is down, in
-/// quarters of an interval. The calibrated model must be exact for that long.
+/// How far beyond the silence timeout the calibrated model must be exact, in quarters of an
+/// interval. It only sizes that model. With the default timeout of 3.25 intervals, it reaches the
+/// five intervals after which a member is accused however low φ is.
 const PHI_WAIT_QUARTERS: u32 = 7;
 
 const DAY: Duration = Duration::from_hours(24);

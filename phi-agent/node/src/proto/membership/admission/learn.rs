@@ -9,7 +9,12 @@
 //! - If `db7` is known at the reported address, and `web1` does not hear it, one report of a new
 //!   process is enough.
 //!
-//! [`single_source`] has the exception for members that only one other member reaches.
+//! One report is also enough where no second one can come: if `web1` knows no third member, or has
+//! just started and is told that `db7` is gone. And [`single_source`] admits members that only one
+//! other member reaches, such as the containers on its internal network.
+//!
+//! The rest of this file follows up on reports. It says hello at a reported address, accepts that a
+//! member has moved, and asks further members while a report has only one source.
 
 use std::net::SocketAddr;
 
@@ -213,8 +218,9 @@ fn on_new_process(
         && single_source::is_believed(presence, from.id, members, net);
     let needs_mark =
         is_exception || !is_confirmed && single_source::is_or_was_single_source(id, members);
-    // Only a handshake shows which of two namesakes has the address. But a namesake behind another
-    // host has that address on another network. It is admitted, so that its name raises the alarm.
+    // If two members have the same name and address, only a handshake shows which one is there. But
+    // a marked member has that address on the internal network of another host. It is admitted, so
+    // that the operator gets the alarm about a duplicate name.
     let is_taken = is_alive
         && !needs_mark
         && members.namesakes_at(addr, (id, &presence.name)).any(Member::is_established);

@@ -12,8 +12,9 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// How long the time of an arrival is kept. An older proof counts as if it had always been there.
-/// So no verdict waits longer than this, even for a host with a longer heartbeat interval.
+/// How long the time of an arrival is kept, which bounds the list. An older proof counts as if it
+/// had always been there. The wait for the witnesses grows with the heartbeat interval of `db1`, so
+/// this also caps that wait if the interval is very long.
 const ARRIVAL_KEPT_FOR: Duration = Duration::from_mins(1);
 
 /// Proofs that arrive closer together than this share an entry, which bounds the list. A node that

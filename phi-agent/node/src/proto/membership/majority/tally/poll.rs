@@ -3,12 +3,13 @@
 //! Among 1,000 members, `web1` needs recent answers from 500, its *proof*, or it loses its
 //! majority. If each member collected those itself, the probes would overload the cluster. So a few
 //! members stand in a fixed order, the [line](mod@line). The first in line collects the answers,
-//! and its proof travels to all others with the heartbeats. Up to nine members need only their
-//! heartbeats.
+//! and its proof travels to all others with the heartbeats. In a cluster of up to nine members, the
+//! heartbeats bring enough answers, and nobody asks.
 //!
 //! If the proof of `web1` gets old, `web1` first tries to *pick up* a newer one from a few members,
 //! and then *collects* answers itself. Only a node with a *turn*, which means a position in line,
-//! may ask many members. A node asks sooner while a program waits for a newer proof.
+//! may ask many members. A node asks sooner while a client, such as `phi wait db1 failed`, needs a
+//! newer proof for its answer.
 //!
 //! A mistake here can cost a majority, but cannot give one.
 
@@ -35,7 +36,8 @@ use crate::proto::timing::{self, Permille};
 /// below, only the simulator uses `shrunk`, so that a few dozen members behave like hundreds.
 const QUESTIONS_PER_BEAT: SizeLimit = SizeLimit { usual: 8, shrunk: 4 };
 /// The most questions in one beat for a node that cannot count on picking a proof up: it is in
-/// line, lists no majority, or has a program waiting. The probes of a turn do not count.
+/// line, lists no majority, or has a client waiting. Neither limit applies to the probes with which
+/// a node in line collects a whole proof.
 const QUESTIONS_PER_BEAT_RAISED: SizeLimit = SizeLimit { usual: 64, shrunk: 16 };
 
 /// The probes that a node sends at once. The answers to many more could fill its socket.
@@ -56,8 +58,9 @@ const ANSWER_AGE_MAX: Permille = Permille::new(8_500);
 /// members that can answer.
 const UNANSWERED_UNTIL_SILENT: u32 = 3;
 
-/// The silent members that are asked in one pass, unless the helper that last succeeded is known to
-/// reach them. They are probably dead, and each costs several datagrams.
+/// The silent members that are asked in one pass, unless a helper has lately reached members that
+/// this node cannot. Without such a helper they are probably dead, and each costs several
+/// datagrams.
 const SILENT_MEMBERS_PER_PASS: usize = 4;
 
 /// The random helpers that probe each of those members, in case only the direct link is broken.
