@@ -6,7 +6,7 @@ use std::time::Duration;
 use phi_core::Timestamp;
 
 use crate::ident::NodeId;
-use crate::proto::{Liveness, Node, Standing, Suspicion, reach};
+use crate::proto::{Liveness, Member, Node, Standing, Suspicion, reach};
 use crate::wire::service::Service;
 use crate::wire::{Cause, Presence};
 
@@ -193,6 +193,9 @@ pub(super) fn awaits_disk(node: &Node, now: Timestamp) -> bool {
 
 /// Returns whether only a disk knows a server of `id`, and it is still open whether that answers.
 fn awaits_witnesses(id: NodeId, node: &Node) -> bool {
+    if node.member(id).is_some_and(Member::has_expired) {
+        return false; // no witness checks it, and no list has it
+    }
     let records = node.records();
     let Some(record) = records.get(id) else { return records.has_server_on_disk(id) };
     let content = &record.body.content;

@@ -1,6 +1,7 @@
 //! An expired host keeps its alarms, and nothing else.
 
 use super::*;
+use crate::readiness::Tracker;
 use crate::services::ServiceReason::{Alive, Ended, Exited, HostExpired, Killed};
 
 impl Fleet {
@@ -74,4 +75,21 @@ fn its_services_are_down_unless_they_had_ended_and_serve_again_when_its_agent_is
     fleet.start(1);
     fleet.pass(5);
     assert_eq!(fleet.list(3), [1, 2]);
+}
+
+#[test]
+fn after_a_restart_of_all_agents_no_list_waits_for_witnesses_of_an_expired_host() {
+    let mut fleet = Fleet::new(2, Some(80));
+    fleet.stop(&[1]);
+    fleet.let_expire(1);
+    fleet.restart(&[2, 3, 4, 5]);
+    let mut tracker = Tracker::new(fleet.net.node(3));
+    tracker.on_restored(fleet.net.node(3));
+    // The wait for witnesses would take 15 s.
+    for _ in 0..14 {
+        fleet.pass(1);
+        tracker.update(fleet.net.node(3), fleet.net.now);
+    }
+    assert_eq!(tracker.at(fleet.net.node(3), fleet.net.now).for_lists(), Ok(()));
+    assert_eq!(fleet.list(3), [2]);
 }

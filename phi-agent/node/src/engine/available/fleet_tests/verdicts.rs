@@ -96,3 +96,19 @@ fn the_second_failover_comes_whatever_has_become_of_the_first_primary() {
         assert_eq!(fleet.has_failed(3, "/web"), Some(true), "case {number}");
     }
 }
+
+/// Method: the host reboots so quickly that its server never counts as failed, and the server does
+/// not come back. Its agent finds the port closed.
+#[test]
+fn a_server_that_a_quick_reboot_has_ended_does_not_hold_up_the_next_failover() {
+    let mut fleet = Fleet::new(2, Some(80));
+    fleet.net.kill(1);
+    fleet.publish(1, vec![web(Some(80), AgentRestarted)]);
+    fleet.start(1);
+    fleet.pass(5);
+    for (host, reason) in [(1, Silent), (2, Killed)] {
+        fleet.publish(host, vec![web(Some(80), reason)]);
+        fleet.pass(3);
+    }
+    assert_eq!(fleet.has_failed(3, "/web"), Some(true));
+}
