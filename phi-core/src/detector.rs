@@ -10,6 +10,9 @@ use crate::phi::{Phi, Threshold};
 use crate::sequence::{Arrival, LOW_NUMBERS, Sequence};
 use crate::time::{Nanos, Timestamp};
 
+/// Only a lower number can be among the first ones of a life.
+const EARLY_NUMBERS: u64 = 32;
+
 /// The φ accrual detector of one peer. It reads no clock, and it fits into firmware.
 ///
 /// The model `M` decides how suspicious a silence is. Use [`Responsive`] or [`Calibrated`], unless
@@ -87,8 +90,8 @@ impl<M: Model> Detector<M> {
 
     /// Records the heartbeat with the number `seq` that arrived at `now`.
     ///
-    /// Duplicates and late heartbeats only change the number of lost heartbeats. So they cannot
-    /// make a dead peer look alive.
+    /// Duplicates and late heartbeats are not learnt, and do not end the silence. So they cannot
+    /// make a dead peer look alive, unless they look like a restart, as follows.
     ///
     /// The numbers may start anywhere, and must grow by 1. If the peer counts from the beginning
     /// again, this is noticed at the third heartbeat whose number is at least 32 below the highest
@@ -97,9 +100,14 @@ impl<M: Model> Detector<M> {
     /// [`restart`](Self::restart).
     ///
     /// With [`Responsive`], a peer that is not [down](Self::down_at) gets the time to prove its
-    /// restart, as in `Peers`. A number that looks like one (0, 1, or 32 below the highest) begins
-    /// a new silence, although it is not accepted. So do rising numbers after it, and the third is
-    /// a restart if they come at least half an interval apart.
+    /// restart. An old 0 or 1 begins a new silence, although it is not accepted, and so does a
+    /// number below 32 that is at least 32 below the highest. So do numbers after it that rise by
+    /// about 1 in each interval. The third is a restart if they come at least half an interval
+    /// apart.
+    ///
+    /// Copies of a peer's first heartbeats can look the same. Each then costs one interval that is
+    /// not learnt. If three pass for a restart, the numbers between them and the next new one count
+    /// as [lost](Self::lost).
     #[inline]
     pub fn heartbeat_seq(&mut self, seq: u64, now: Timestamp) -> Heartbeat {
         if self.numbers.is_next(seq) && self.is_common_path(now) {
@@ -188,7 +196,10 @@ impl<M: Model> Detector<M> {
         let Some(interval) = self.model.preset_interval() else { return old };
         let is_down =
             now >= self.suspicious_from(interval) && self.phi(now).reaches(Threshold::PRESET);
-        if is_down || !self.try_await_restart(seq, now, interval) {
+        if is_down || !self.fits_new_life(seq, now, interval) {
+            return old;
+        }
+        if !self.try_await_restart(seq, now, interval) {
             return old;
         }
         if !matches!(self.silence, Silence::Restarting { paced: LOW_NUMBERS.., .. }) {
@@ -198,6 +209,15 @@ impl<M: Model> Detector<M> {
         self.numbers.record(seq);
         self.silence = Silence::Interval;
         Heartbeat::Restarted
+    }
+
+    /// Returns whether a peer that has just restarted can have counted up to `seq` by `now`.
+    /// A higher number is a copy, which must neither stop the learning nor hide the real numbers.
+    fn fits_new_life(&self, seq: u64, now: Timestamp, interval: Nanos) -> bool {
+        let Silence::Restarting { number, .. } = self.silence else { return seq < EARLY_NUMBERS };
+        let intervals = now.saturating_since(self.last).get() / interval.get().max(1);
+        // One more for the interval that has begun, and one for jitter.
+        seq.saturating_sub(number.into()) <= intervals.saturating_add(2)
     }
 
     /// Begins a new silence if the old number `seq` can be part of a restart. Returns whether it
@@ -354,7 +374,8 @@ impl Detector<Responsive> {
     ///
     /// A peer that is up stays up when it restarts its [numbers](Self::heartbeat_seq) at 0 or 1.
     /// If it is already down, and its last life had fewer than 32 heartbeats, it comes up later
-    /// than with `Peers`: only when it has passed its old numbers.
+    /// than with `Peers`: only when it has passed its old numbers. If it restarts at 32 or above,
+    /// only `Peers` gives it more time to prove that.
     #[must_use]
     pub fn down_at(&self) -> Timestamp {
         self.deadline(Threshold::PRESET).max(self.suspicious_from(self.model.interval()))

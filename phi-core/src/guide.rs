@@ -259,7 +259,9 @@
 //!
 //! Two outages with only one heartbeat or burst between them look like a sender that has become
 //! slow. Its timeout is then three such silences, up to the longest silence. That ends as soon as
-//! two of its heartbeats are half an interval to 10 intervals apart.
+//! two of its heartbeats are half an interval to 10 intervals apart. After a series of four outages
+//! that are each within the longest silence, it ends only after 20 intervals without one. So an
+//! extra message from a slow sender causes no false alarm.
 //!
 //! All other silences are learnt, and can raise the timeout to 30 intervals. So three kinds of
 //! crash loop go unreported, at once or after a few rounds:

@@ -8,7 +8,8 @@
 //! ```
 //!
 //! A suspected silence of more than 10 η is not learnt. If it directly follows another silence of
-//! that length, L is 30 η until the sender is faster again.
+//! that length, L is 30 η until the sender is faster again. After a series of four such silences,
+//! each of at most 30 η and at most 20 η apart, that takes 20 η without one.
 //!
 //! `Peers` needs the clock of `std` and regular polls, so this uses a `Detector`. A test compares
 //! both.
@@ -27,6 +28,12 @@ pub(super) const THRESHOLD: f64 = 4.0;
 
 /// Only a silence of more periods can be an outage.
 const OUTAGE_PERIODS: u32 = 10;
+
+/// Outages form a series if at most this many periods lie between them.
+const SERIES_GAP_PERIODS: u32 = 20;
+
+/// A series of this many outages is a habit.
+const HABIT_OUTAGES: u8 = 4;
 
 /// Returns both presets, and a fixed timeout that is about as quick as the first.
 pub(crate) fn presets() -> [Entry; 3] {
@@ -66,6 +73,9 @@ struct Preset<M> {
     /// When the last long silence ended.
     returned: Option<Timestamp>,
     is_slow: bool,
+    /// How many outages the latest series has, and when the last of them ended.
+    outages: u8,
+    series_end: Timestamp,
 }
 
 impl<M: PresetModel> Preset<M> {
@@ -74,19 +84,30 @@ impl<M: PresetModel> Preset<M> {
         let is_long =
             self.is_heard && self.detector.elapsed(arrival.at) > self.period * OUTAGE_PERIODS;
         let is_outage = is_long && (is_suspected || self.is_slow);
+        if is_outage {
+            let before = if self.is_series_open(last) { self.outages } else { 0 };
+            let is_too_long = self.detector.elapsed(arrival.at) > self.period * 30;
+            self.outages = if is_too_long { 0 } else { before.saturating_add(1) };
+            self.series_end = arrival.at;
+        }
+        let is_habit = self.outages >= HABIT_OUTAGES && self.is_series_open(arrival.at);
         let has_just_returned =
             |time| self.returned.is_some_and(|at| time < at.saturating_add(self.period / 2));
         if is_outage {
-            self.is_slow = has_just_returned(last);
+            self.is_slow = has_just_returned(last) || (self.is_slow && is_habit);
             self.detector.resume(last);
         } else {
-            self.is_slow &= has_just_returned(arrival.at);
+            self.is_slow &= has_just_returned(arrival.at) || is_habit;
         }
         if is_long {
             self.returned = Some(arrival.at);
         }
         self.is_heard = true;
         self.detector.heartbeat_seq(arrival.sequence, arrival.at);
+    }
+
+    fn is_series_open(&self, time: Timestamp) -> bool {
+        time <= self.series_end.saturating_add(self.period * SERIES_GAP_PERIODS)
     }
 }
 
@@ -107,6 +128,8 @@ impl<M: PresetModel> ThresholdDetector for Preset<M> {
             is_heard: false,
             returned: None,
             is_slow: false,
+            outages: 0,
+            series_end: Timestamp::ORIGIN,
         })
     }
 

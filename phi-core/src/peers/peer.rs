@@ -2,7 +2,7 @@
 //!
 //! A silence is measured up to the [horizon](super::pauses), not up to now.
 
-use super::absence::Absence;
+use super::absence::{Absence, Series};
 use super::config::Config;
 use super::recount::Recount;
 use super::timers::NEVER;
@@ -66,6 +66,7 @@ pub(super) struct Peer {
     recount: Recount,
     /// The last silence that ended clearly late.
     absence: Absence,
+    series: Series,
     /// Whether the caller has said that the peer is down, since its last heartbeat.
     is_marked_down: bool,
     state: State,
@@ -90,6 +91,7 @@ impl Peer {
             common_gap: clearly_late_from(config.interval),
             recount: Recount::default(),
             absence: Absence::default(),
+            series: Series::default(),
             is_marked_down: false,
             state: State::Awaited,
             in_a_row: 0,
@@ -152,9 +154,12 @@ impl Peer {
             self.skip_silence();
         }
         if self.try_accept(beat, horizon) {
+            if is_outage {
+                self.series.record(absence, self.interval, config.longest_at(self.interval));
+            }
             if is_outage && self.absence.is_barely_over(absence.start(), self.interval) {
                 self.slow_down(absence.length(), config);
-            } else if self.is_slow() && !self.absence.is_barely_over(beat.at, self.interval) {
+            } else if self.is_slow() && !self.may_still_be_slow(beat.at) {
                 self.reset_limits(config);
             }
             self.is_marked_down = false;
@@ -187,6 +192,18 @@ impl Peer {
 
     fn is_slow(&self) -> bool {
         self.common_gap == Nanos::ZERO
+    }
+
+    /// Returns whether a heartbeat `at` this time fits a slow sender: it is part of the burst after
+    /// an outage, or may be an extra message of a peer that has been slow for a while.
+    const fn may_still_be_slow(&self, at: Timestamp) -> bool {
+        self.absence.is_barely_over(at, self.interval) || self.series.is_habit(at, self.interval)
+    }
+
+    /// Keeps the outages so far from making the peer a slow sender, because their cause is known.
+    fn end_rhythm(&mut self) {
+        self.absence.end_rhythm();
+        self.series = Series::default();
     }
 
     /// Sets the limits of a peer that keeps its interval.
@@ -306,7 +323,7 @@ impl Peer {
         if is_refuted {
             self.detector.rewind(beat.at);
             self.since = beat.since;
-            self.absence = Absence::default();
+            (self.absence, self.series) = (Absence::default(), Series::default());
             self.counted = Timestamp::ORIGIN; // `beat` is no part of a burst with the wrong one
         }
         is_refuted
@@ -315,7 +332,7 @@ impl Peer {
     /// Makes the peer late until its next heartbeat.
     pub(super) fn mark_down(&mut self) {
         self.is_marked_down = true;
-        self.absence.end_rhythm();
+        self.end_rhythm();
         // This also keeps the next heartbeat off the common path, which would not clear the mark.
         self.skip_silence();
     }
@@ -323,7 +340,7 @@ impl Peer {
     /// Accepts any number next, and does not learn the current silence.
     pub(super) fn mark_restarted(&mut self) {
         self.detector.restart(self.detector.last());
-        self.absence.end_rhythm();
+        self.end_rhythm();
         self.recount.clear();
     }
 

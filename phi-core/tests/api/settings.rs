@@ -112,12 +112,14 @@ async fn an_open_gap_is_a_pause_for_at_most_30_intervals_of_the_peer() {
 
 #[tokio::test(start_paused = true)]
 async fn outages_with_single_heartbeats_between_them_do_not_delay_a_later_crash() {
-    for (outages, seconds, reported) in [(2, 60, 2), (10, 60, 10), (10, 20, 2)] {
+    for (outages, seconds, reported, heartbeats) in
+        [(2, 60, 2, 1), (10, 60, 10, 1), (3, 20, 2, 1), (10, 20, 2, 21)]
+    {
         for preset in [Peers::new, Peers::responsive] {
             let mut peers = preset(SECOND);
             hear(&mut peers, 3_600).await;
             assert_eq!(downs_in_loop(&mut peers, outages, seconds).await, reported);
-            hear(&mut peers, 1).await;
+            hear(&mut peers, heartbeats).await;
             assert_eq!(timeout(&peers), SECOND * 3);
         }
     }
@@ -193,4 +195,60 @@ fn copies_that_look_like_a_restart_neither_keep_nor_revive_a_sensor() {
         assert_eq!(sensor.heartbeat_seq(number, at(1_000 * second)), Heartbeat::Duplicate);
         assert_eq!(sensor.down_at(), at(5_004_000));
     }
+}
+
+#[test]
+fn late_copies_of_all_heartbeats_do_not_stop_the_learning() {
+    let mut sensor = sensor();
+    for frame in 0..4_000 {
+        sensor.heartbeat_seq(frame, at(1_000 * frame));
+        if let Some(copy) = frame.checked_sub(40) {
+            sensor.heartbeat_seq(copy, at(1_000 * frame + 500));
+        }
+    }
+    assert_eq!(sensor.samples(), 3_999 - 32, "only the first 32 copies look like a restart");
+    assert_eq!(sensor.down_at(), at(4_002_000));
+}
+
+/// Returns a sensor that has sent the numbers below `end`, one each second.
+fn sensor_before(end: u64) -> Detector<Responsive> {
+    let mut sensor = sensor();
+    (0..end).for_each(|frame| _ = sensor.heartbeat_seq(frame, at(1_000 * frame)));
+    sensor
+}
+
+#[test]
+fn a_copy_from_the_last_life_does_not_hide_a_restart() {
+    for life in (3..40).chain([4_000]) {
+        let mut sensor = sensor_before(life);
+        for number in 0..60 {
+            let millis = 1_000 * (life + number);
+            assert!(at(millis) < sensor.down_at(), "number {number} after a life of {life}");
+            sensor.heartbeat_seq(number, at(millis));
+            if number == 0 {
+                sensor.heartbeat_seq(life - 1, at(millis + 500));
+            }
+        }
+    }
+}
+
+#[test]
+fn a_restart_may_lose_some_of_its_first_heartbeats() {
+    for numbers in [[0, 2, 4], [1, 3, 4], [1, 2, 4]] {
+        let mut sensor = sensor_before(4_000);
+        for number in numbers.into_iter().chain(5..10) {
+            let now = at(1_000 * (4_000 + number));
+            assert!(now < sensor.down_at(), "{number} of {numbers:?}");
+            sensor.heartbeat_seq(number, now);
+        }
+    }
+}
+
+/// Goal: the limit that `heartbeat_seq` states. Up to the third copy, a real restart is the same.
+#[test]
+fn paced_copies_of_the_first_heartbeats_pass_for_a_restart() {
+    let mut sensor = sensor_before(20);
+    let copies = [0, 1, 2].map(|number| sensor.heartbeat_seq(number, at(19_500 + 1_000 * number)));
+    assert_eq!(copies, [Heartbeat::Duplicate, Heartbeat::Duplicate, Heartbeat::Restarted]);
+    assert_eq!(sensor.heartbeat_seq(25, at(25_000)), Heartbeat::Recorded { lost: 22 });
 }
