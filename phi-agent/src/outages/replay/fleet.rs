@@ -156,10 +156,12 @@ impl Fleet {
         let mut is_asked = false;
         for service in [row.service.as_ref()].into_iter().chain(row.services.iter().map(Some)) {
             host.add_part(name, service, shared);
-            if let Some(part) = host.parts.get_mut(&service.cloned()) {
-                part.track.sums.add_old(row, earliest, shared.period);
-                is_asked = true;
+            let Some(part) = host.parts.get_mut(&service.cloned()) else { continue };
+            part.track.add_old(row, earliest, shared.period);
+            if let Some(whole) = part.whole.and_then(|number| shared.wholes.get_mut(number)) {
+                whole.old.add_old(row, earliest, shared.period);
             }
+            is_asked = true;
         }
         is_asked
     }

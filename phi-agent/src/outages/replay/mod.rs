@@ -217,7 +217,7 @@ impl Replay {
             self.set_view(&View::reset());
         }
         let is_gap = row.host.is_none() && row.reason == Sight::NotRecorded.reason_and_why().0;
-        if is_gap || !self.period.touches(row.from, row.until, false) {
+        if is_gap || row.length.is_zero() || !self.period.touches(row.from, row.until, false) {
             return;
         }
         self.has_old_rows = true;

@@ -17,9 +17,9 @@ pub(super) struct Sums {
     /// It is empty unless the question asks for this timeline.
     steps: Box<[Times]>,
     pub(super) outages: u64,
-    pub(super) is_declared_job: bool,
+    pub(super) is_job: bool,
     /// Whether rows of version 0.15.0 are in the sums.
-    has_old_rows: bool,
+    pub(super) has_old_rows: bool,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
@@ -60,7 +60,16 @@ impl Sums {
             times.add(state, row.length.min(span).mul_f64(part.length().div_duration_f64(span)));
         });
         self.has_old_rows = true;
-        self.outages += if row.planned { 0 } else { u64::from(row.count) };
+    }
+
+    /// Adds the times of `old`, which has only rows of version 0.15.0.
+    pub(super) fn add_all_old(&mut self, old: &Self) {
+        let steps = self.steps.iter_mut().zip(&old.steps);
+        for (times, old) in steps.chain([(&mut self.total, &old.total)]) {
+            times.down += old.down;
+            times.planned += old.planned;
+        }
+        self.has_old_rows = true;
     }
 
     /// Returns whether the subject has existed in the period.
@@ -69,16 +78,11 @@ impl Sums {
         self.has_old_rows || !(self.total.known() + unknown + waiting).is_zero()
     }
 
-    /// A worker that is due again after a stop waits for seconds, and a job for most of its time.
-    pub(super) fn is_job(&self) -> bool {
-        self.is_declared_job || self.total.waiting > self.total.up
-    }
-
     pub(super) fn figure(&self, period: Period) -> Figure {
         let Times { up, down, ended, planned, .. } = self.total;
         let (known, unknown) = (self.total.known(), self.unknown(self.total, period));
         let share = |part: Duration, whole: Duration| {
-            (!whole.is_zero() && !self.is_job()).then(|| part.div_duration_f64(whole))
+            (!whole.is_zero() && !self.is_job).then(|| part.div_duration_f64(whole))
         };
         let step = |(times, step): (&Times, Period)| -> Step {
             [times.up, times.down + times.ended, times.planned, self.unknown(*times, step)]
@@ -96,14 +100,14 @@ impl Sums {
             up_share: share(up, known).filter(|_| !self.has_old_rows),
             up_share_min: share(up, known + unknown),
             up_share_max: share(up + unknown, known + unknown),
-            job: self.is_job(),
+            job: self.is_job,
             timeline: self.steps.iter().zip(steps(period, 0)).map(step).collect(),
         }
     }
 
     /// Returns the unknown time in `period`, which has these `times`.
     fn unknown(&self, times: Times, period: Period) -> Duration {
-        let waiting_job = if self.is_job() { times.waiting } else { Duration::ZERO };
+        let waiting_job = if self.is_job { times.waiting } else { Duration::ZERO };
         if self.has_old_rows {
             // Version 0.15.0 has not recorded when a subject was up, or when it existed.
             period.length().saturating_sub(times.known() + waiting_job)

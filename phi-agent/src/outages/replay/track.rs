@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::blindness::Blindness;
 use super::sums::Sums;
 use crate::outages::line::{ACCURACY, State, Status};
-use crate::views::outages::{ROW_MIN, WallTime};
+use crate::views::outages::{ROW_MIN, Row, WallTime};
 use crate::views::period::Period;
 
 /// Outages with the same cause that are less than this apart make one row.
@@ -78,8 +78,22 @@ impl Track {
             self.status = Rc::new(Status::plain(State::Unknown));
             self.count_until(at, context);
         }
-        self.sums.is_declared_job |= status.is_job;
+        // The last word holds for all periods, so that they agree. What is gone says nothing.
+        if status.state != State::Absent {
+            self.sums.is_job = status.is_job;
+        }
         self.status = Rc::clone(status);
+    }
+
+    /// Adds a row of version 0.15.0, from `earliest` on.
+    pub(super) fn add_old(&mut self, row: &Row, earliest: WallTime, period: Period) {
+        self.sums.add_old(row, earliest, period);
+        if !row.planned {
+            // An outage that is seen before and after a change of the version is one outage.
+            let goes_on = self.is_counted && (row.from_is_bound || row.from < earliest);
+            self.sums.outages += u64::from(row.count.saturating_sub(goes_on.into()));
+            self.is_counted = row.until_is_bound;
+        }
     }
 
     /// Counts the time up to `until`, with its last status.
@@ -164,11 +178,18 @@ impl Episode {
         }
     }
 
+    /// Returns whether it is too small for a row.
+    fn is_minor(&self) -> bool {
+        !self.status.state.is_unplanned() && self.length < ROW_MIN
+    }
+
     /// Joins the `last` episode, or takes its place and returns it.
     fn follow(self, last: &mut Option<Self>) -> Option<Self> {
         let joins = |last: &&mut Self| {
-            last.status == self.status
-                && (last.is_ongoing || self.from - last.until < MERGED_WITHIN)
+            // A moment that gets no row must not date back one that does.
+            let would_misdate = last.is_minor() && !self.is_minor();
+            let is_near = self.from - last.until < MERGED_WITHIN && !would_misdate;
+            last.status == self.status && (last.is_ongoing || is_near)
         };
         let Some(joined) = last.as_mut().filter(joins) else {
             return last.replace(self).map(|last| Self { is_ongoing: false, ..last });
@@ -183,8 +204,8 @@ impl Episode {
 /// Hands on an episode, unless it is too small for a row or lies outside the period.
 fn finish(episode: Option<Episode>, context: &mut Context<'_>) {
     let Some(episode) = episode else { return };
-    let is_minor = !episode.status.state.is_unplanned() && episode.length < ROW_MIN;
-    if !is_minor && context.period.touches(episode.from, episode.until, episode.is_ongoing) {
+    let is_inside = context.period.touches(episode.from, episode.until, episode.is_ongoing);
+    if is_inside && !episode.is_minor() {
         (context.finished)(episode);
     }
 }

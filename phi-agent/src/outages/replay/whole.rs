@@ -10,6 +10,7 @@ use phi_node::ident::Name;
 
 use super::blindness::Blindness;
 use super::rows::Rows;
+use super::sums::Sums;
 use super::track::{Context, Track};
 use crate::outages::line::{State, Status};
 use crate::views::outages::{ServiceSummary, WallTime};
@@ -27,6 +28,8 @@ pub(super) struct Whole {
     /// The instances that have existed in the period.
     instances: usize,
     has_ephemeral: bool,
+    /// The rows of version 0.15.0 about its instances, and all outages of those instances.
+    pub(super) old: Sums,
 }
 
 impl Whole {
@@ -39,6 +42,7 @@ impl Whole {
             best_since: WallTime::EPOCH,
             instances: 0,
             has_ephemeral: false,
+            old: Sums::new(with_timeline),
         }
     }
 
@@ -75,7 +79,8 @@ impl Whole {
     pub(super) fn add_instance(&mut self, host: Option<&Name>, instance: &Track) {
         self.instances += usize::from(host.is_some());
         self.has_ephemeral |= host.is_none();
-        self.track.sums.is_declared_job |= instance.sums.is_declared_job;
+        self.track.sums.is_job |= instance.sums.is_job;
+        self.old.outages += instance.sums.outages;
     }
 
     /// Returns whether it has had no instance since `since`.
@@ -87,6 +92,11 @@ impl Whole {
     pub(super) fn finish(mut self, now: WallTime, scene: Scene<'_>) -> Option<ServiceSummary> {
         let period = scene.period;
         self.with_track(scene, |track, context| track.finish(now, context));
+        // Version 0.15.0 has not recorded whether another instance was up.
+        if self.old.has_old_rows && self.instances == 1 && !self.has_ephemeral {
+            self.track.sums.add_all_old(&self.old);
+            self.track.sums.outages = self.track.sums.outages.max(self.old.outages);
+        }
         self.track.sums.has_existed().then(|| ServiceSummary {
             figure: self.track.sums.figure(period),
             service: self.name,

@@ -158,6 +158,38 @@ fn the_rows_of_0_15_keep_their_sums_through_an_upgrade_a_rollback_and_a_second_u
 }
 
 #[test]
+fn the_last_row_for_0_15_says_how_long_it_has_run() {
+    let (_dir, files) = files();
+    let mark = Row { host: None, ongoing: true, services: [].into(), ..old(100, 100) };
+    files.save_open(&[mark, old(10, 20)].map(Line::Old)).unwrap();
+    let open = files.load().unwrap().open;
+    assert!(matches!(open.last(), Some(Line::Old(row)) if row.until == at(100) && !row.ongoing));
+    assert!(reopen(&files, &[], 200).unseen.iter().all(|row| !row.length.is_zero()));
+}
+
+#[test]
+fn an_outage_counts_once_through_all_versions_and_for_a_service_without_another_instance() {
+    let pg = |at_s, host: &str, state| {
+        let subject = Subject { host: Some(name(host)), service: Some(name("pg")) };
+        let change = (at(at_s), subject, Status::new(state, "exited", "exited"));
+        Line::Change(Change::grouped([change]).next().unwrap())
+    };
+    let open = |row| Line::Old(Row { until_is_bound: true, ..row });
+    let mut recent = vec![open(old(50, 100)), clear(110), pg(110, "db", State::Down), end(200)];
+    recent.push(open(Row { from_is_bound: true, ..old(210, 300) }));
+    recent.extend([clear(310), pg(310, "db", State::Down)]);
+    let ask = |recent: &[Line], who| {
+        let source = Source { file: Reader::default(), recent: recent.to_vec(), now: at(400) };
+        describe_figure(figure(&answer(&source, &question("", 0, 400)), who))
+    };
+    for who in ["db/pg", "/pg"] {
+        assert_eq!(ask(&recent, who), "0 to 20 %, 1x: unplanned 320, unknown 80");
+    }
+    recent.push(pg(310, "other", State::Up));
+    assert_eq!(ask(&recent, "/pg"), "22 to 77 %, 1x: up 90, unplanned 90, unknown 220");
+}
+
+#[test]
 fn a_full_file_loses_its_oldest_lines_but_not_the_states_that_still_hold() {
     let (_dir, files) = files();
     files.append(&[clear(0), up(0, "web"), down(0, "dead")]).unwrap();

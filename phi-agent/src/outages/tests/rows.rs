@@ -45,9 +45,11 @@ fn a_whole_service_is_up_while_one_instance_is() {
     agent.service("a/web", Killed).run(30).service("b/web", Ended).run(10);
     agent.service("a/web", Alive).run(10).service("a/web", Maintenance).run(20);
     agent.service("b/web", Alive).run(30);
-    assert_eq!(agent.figure("/web"), "70 %, 1x: up 70, unplanned 10, planned 20");
+    assert_eq!(agent.figure("/web"), "70 %, 2x: up 70, unplanned 30");
     assert_eq!(agent.figure("b/web"), "60 %, 1x: up 60, unplanned 40");
     assert!(agent.answer("a", 0, 100).services.is_empty());
+    agent.service("b/web", Maintenance).run(100);
+    assert_eq!(agent.figure("/web"), "35 %, 2x: up 70, unplanned 30, planned 100");
 }
 
 #[test]
@@ -141,33 +143,96 @@ fn an_outage_between_two_looks_is_recorded() {
 }
 
 #[test]
-fn a_crash_loop_is_unknown_until_it_pauses_and_does_not_fill_the_file() {
-    let mut agent = Agent::with(&["db/pg"]);
-    for _ in 0..500 {
-        agent.service("db/pg", Exited).run(1).service("db/pg", Alive).run(1);
+fn a_crash_loop_is_an_outage_until_its_last_crash_and_does_not_fill_the_file() {
+    for (between, last, expected) in [
+        (Alive, Alive, "db/pg exited 0-999 17x 983s"),
+        (Alive, Exited, "db/pg exited 0-1200… 17x 1184s"),
+        (Starting, Exited, "db/pg exited 0-1200… 1184s"),
+    ] {
+        let mut agent = Agent::with(&["db/pg"]);
+        for _ in 0..499 {
+            agent.service("db/pg", Exited).run(1).service("db/pg", between).run(1);
+        }
+        agent.service("db/pg", Exited).run(1).service("db/pg", last).run(201);
+        assert_eq!(agent.rows("db")[0], expected);
+        let view = agent.answer("", 900, 920);
+        assert_eq!(describe_figure(figure(&view, "/pg")), "0 %, 1x: unplanned 20");
+        assert!(agent.finished.len() < 50);
     }
-    agent.run(200);
-    assert_eq!(agent.rows("db"), ["db/pg exited 0-31 16x 16s", "? db/pg flapping 32-1113 1081s"]);
-    assert!(agent.finished.len() < 50);
+}
+
+#[test]
+fn frequent_crashes_keep_their_longer_runs_and_frequent_doubts_are_no_outage() {
+    let mut agent = Agent::with(&["db/pg", "a/web"]);
+    for _ in 0..50 {
+        agent.service("db/pg", Exited).host("a", Host::Warned).run(1).service("db/pg", Alive);
+        agent.run(9).host("a", Host::Up).run(40);
+    }
+    assert_eq!(agent.figure("db/pg"), "98.0 %, 50x: up 2450, unplanned 50");
+    let view = agent.answer("a", 0, 2_500);
+    assert!(view.outages.is_empty() && figure(&view, "a/web").up_s >= 1_900.0, "{view:?}");
 }
 
 #[test]
 fn a_job_is_not_out_between_its_runs_and_has_no_percentage() {
-    let mut agent = Agent::with(&["db/backup"]);
+    let mut agent = Agent::with(&["db/backup", "db/cron"]);
     agent.service("db/cron", Ended).run(1);
-    let lines = agent.source().recent.len();
+    let mut lines = Vec::new();
     for _ in 0..10 {
-        agent.run(89).service("db/cron", Starting).run(1).service("db/cron", Alive).run(10);
-        agent.service("db/cron", Ended);
+        agent.run(88).service("db/cron", Starting).run(1).service("db/cron", Alive).run(10);
+        lines.push(agent.service("db/cron", Ended).run(1).source().recent.len());
     }
-    assert_eq!(agent.run(1).source().recent.len(), lines);
-    agent.service("db/cron", Overdue).service("db/backup", Exited).run(20);
+    assert_eq!(lines[0], lines[9]);
+    agent.run(1).service("db/cron", Overdue).service("db/backup", Exited).run(20);
     assert_eq!(
         agent.rows("db"),
         ["db/backup exited 1002-1022… 20s", "db/cron overdue 1002-1022… 20s"]
     );
-    assert_eq!(agent.figure("/cron"), "(a job), 1x: unplanned 20, absent 1002");
+    assert_eq!(agent.figure("/cron"), "(a job), 1x: up 10, unplanned 20, unknown 1, absent 991");
     assert_eq!(agent.figure("/backup"), "(a job), 1x: up 1002, unplanned 20");
+
+    agent.service("db/cron", Ended).run(10).host("db", Host::Frozen);
+    agent.service("db/cron", AgentAbsent).run(20);
+    assert!(figure(&agent.answer("", 1_032, 1_052), "db/cron").unknown_s > 19.0);
+    // It was a worker after all.
+    agent.host("db", Host::Up).service("db/cron", Alive).run(200);
+    assert!(!figure(&agent.answer("", 0, 1_252), "/cron").job);
+}
+
+#[test]
+fn a_first_run_that_ends_at_once_makes_a_job() {
+    let mut agent = Agent::with(&["db"]);
+    agent.service("db/cron", Alive).run(2).service("db/cron", Ended).run(98);
+    assert_eq!(agent.figure("/cron"), "(a job), 0x: up 2, absent 98");
+}
+
+#[test]
+fn a_long_stop_makes_no_job_of_a_worker_in_any_period() {
+    let mut agent = Agent::with(&["db/graceful"]);
+    agent.service("db/graceful", Ended).run(180).service("db/graceful", Alive).run(20);
+    for who in ["db/graceful", "/graceful"] {
+        assert_eq!(agent.figure(who), "10 to 100 %, 0x: up 20, unknown 180");
+        assert!(!figure(&agent.answer("", 50, 60), who).job);
+    }
+}
+
+#[test]
+fn a_moment_of_doubt_does_not_date_a_later_row_back() {
+    let mut agent = Agent::with(&["db/pg"]);
+    agent.service("db/pg", Starting).run(1).service("db/pg", Alive).run(49);
+    agent.service("db/pg", Starting).run(20).service("db/pg", Alive).run(30);
+    assert_eq!(agent.rows("db"), ["? db/pg starting 50-70 20s"]);
+}
+
+#[test]
+fn a_host_that_dies_after_its_agent_gets_a_new_row_in_the_same_outage() {
+    let mut agent = Agent::with(&["db"]);
+    agent.host("db", Host::Refusing).run(24).host("db", Host::Dead).run(76);
+    assert_eq!(agent.rows("db"), ["db refused 0-24 24s", "db silent 24-100… 76s"]);
+    assert_eq!(agent.figure("db"), "0 %, 1x: unplanned 100");
+    // A host that boots answers before its agent does.
+    agent.host("db", Host::Refusing).run(10).host("db", Host::Up).run(10);
+    assert_eq!(agent.rows("db"), ["db refused 0-24 24s", "db silent 24-110 86s"]);
 }
 
 #[test]
