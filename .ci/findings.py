@@ -11,8 +11,9 @@ from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 FATAL = ("split-brain", "invariants", "determinism", "crash")
-# A healthy service was reported as failed. That can start a failover, so no symptom excuses it.
-MUST_BE_TRACED = "false-failure"
+# A symptom clears only the findings of these checkers. Any other finding is about something that
+# users act on, such as a list, an alarm, the majority or *failed*, so its own seed must be traced.
+CLEARED_BY_SYMPTOM = ("traffic",)
 CAUSES = Path(__file__).resolve().parents[1] / "phi-agent/node/src/sim/known-seeds.txt"
 # A rate is clearly higher if chance alone would give so many findings less often than this.
 CHANCE_MAX = 0.01
@@ -41,6 +42,9 @@ class Batch:
     findings: list[Finding]
     # Some scenarios draw the size from the seed. Older records lack this. JSON needs text as keys.
     runs_by_nodes: dict[str, int] = field(default_factory=dict)
+    # The simulated time, and for how much of it each excuse applied. Older records lack both.
+    simulated_s: int = 0
+    excused_s: dict[str, int] = field(default_factory=dict)
 
     def describe(self, finding: Finding) -> str:
         replay = f"phi simulate {self.flags} --seed {finding.seed} --story"
@@ -89,7 +93,7 @@ def cause_of(finding: Finding, scenario: str, causes: list[Cause]) -> Cause | No
     """A seed that was traced has its cause. Any other one has the first whose symptom fits."""
     line = f"{scenario} {finding.checker}: {finding.text}"
     traced = [cause for cause in causes if finding.seed in cause.seeds]
-    if finding.checker == MUST_BE_TRACED:
+    if finding.checker not in CLEARED_BY_SYMPTOM:
         return next(iter(traced), None)
     alike = [cause for cause in causes if any(re.search(it, line) for it in cause.symptoms)]
     return next(iter(traced + alike), None)
@@ -150,6 +154,19 @@ def table_by_size(batches: list[Batch]) -> str:
     return "\n".join(lines)
 
 
+def table_of_excuses(batches: list[Batch]) -> str:
+    """An excuse counts whenever it covers any answer of any member, whether that is wrong or not."""
+    simulated: Counter[str] = Counter()
+    excused: Counter[tuple[str, str]] = Counter()
+    for batch in batches:
+        simulated[batch.scenario] += batch.simulated_s
+        excused.update({(batch.scenario, excuse): time for excuse, time in batch.excused_s.items()})
+    lines = ["| scenario | excuse | share of the time |", "|---|---|---|"]
+    for (scenario, excuse), time in sorted(excused.items()):
+        lines.append(f"| {scenario} | {excuse} | {100 * time / simulated[scenario]:.1f} % |")
+    return "\n".join(lines)
+
+
 def judge(record: list[Batch], program: str, released: list[Batch], causes: list[Cause]) -> Verdict:
     """Rates are those of `program`. A finding of an earlier binary counts until it has a cause."""
     verdict = Verdict()
@@ -181,18 +198,18 @@ def judge(record: list[Batch], program: str, released: list[Batch], causes: list
 
 
 def test() -> None:
-    causes = read_causes("## Known\n symptom: a late: n\\d\n## Fixed: it\n seed: 1000000")
+    causes = read_causes("## Known\n symptom: a traffic: n\\d\n## Fixed: it\n seed: 1000000")
 
     def batch(program: str, checker: str, count: int, first: int = 0) -> Batch:
         findings = [Finding(first + seed, checker, "n1 is") for seed in range(count)]
         return Batch(program, "a", "", first, 1000, 1, findings)
 
     def counts(*record: Batch) -> tuple[int, int]:
-        verdict = judge(list(record), "new", [batch("released", "late", 5)], causes)
+        verdict = judge(list(record), "new", [batch("released", "traffic", 5)], causes)
         return len(verdict.fatal), len(verdict.regressions)
 
-    assert counts(batch("new", "late", 9)) == (0, 0), "a known cause at a similar rate"
-    assert counts(batch("new", "late", 20)) == (0, 1), "a higher rate"
+    assert counts(batch("new", "traffic", 9)) == (0, 0), "a known cause at a similar rate"
+    assert counts(batch("new", "traffic", 20)) == (0, 1), "a higher rate"
     assert counts(batch("new", "other", 1)) == (0, 1), "a new cause"
     assert counts(batch("old", "other", 1), batch("new", "", 0)) == (0, 1), "a rerun"
     assert counts(batch("old", "split-brain", 1)) == (1, 0)
@@ -200,16 +217,23 @@ def test() -> None:
     assert counts(batch("new", "split-brain", 1, first=1_000_000)) == (1, 0), "it was not"
 
 
-def test_only_its_seed_clears_a_false_failure() -> None:
+def test_only_its_seed_clears_a_wrong_answer() -> None:
     causes = read_causes("## Known\n symptom: .\n seed: 1000000")
 
     def regressions(checker: str, seed: int) -> int:
         batch = Batch("new", "services", "", seed, 1000, 1, [Finding(seed, checker, "n1/s0 works")])
         return len(judge([batch], "new", [batch], causes).regressions)
 
-    assert regressions("false-failure", 2_000_000) == 1, "also at the rate of the last release"
-    assert regressions("false-failure", 1_000_000) == 0
-    assert regressions("completeness", 2_000_000) == 0
+    for checker in ("false-failure", "routing", "alarms", "majority", "a new checker"):
+        assert regressions(checker, 2_000_000) == 1, "also at the rate of the last release"
+        assert regressions(checker, 1_000_000) == 0
+    assert regressions("traffic", 2_000_000) == 0
+
+
+def test_excuses_are_a_share_of_the_time() -> None:
+    calm = Batch("new", "a", "", 0, 1, 1, [], simulated_s=300)
+    cut = replace(calm, simulated_s=100, excused_s={"cut-off": 10})
+    assert table_of_excuses([calm, cut]).splitlines()[2:] == ["| a | cut-off | 2.5 % |"]
 
 
 def test_violations_are_counted_by_size() -> None:
@@ -230,12 +254,14 @@ def test_violations_are_counted_by_size() -> None:
 def test_each_known_symptom_quotes_a_text() -> None:
     for cause in read_causes(CAUSES.read_text()):
         for symptom in cause.symptoms:
-            _, _, text = symptom.partition(": ")
+            source, _, text = symptom.partition(": ")
+            assert source.endswith(CLEARED_BY_SYMPTOM), f"this clears nothing: {symptom}"
             assert not re.match(text, "something new"), f"this fits every finding: {symptom}"
 
 
 if __name__ == "__main__":
     test()
-    test_only_its_seed_clears_a_false_failure()
+    test_only_its_seed_clears_a_wrong_answer()
+    test_excuses_are_a_share_of_the_time()
     test_violations_are_counted_by_size()
     test_each_known_symptom_quotes_a_text()

@@ -22,8 +22,8 @@
 //! seeds on which a checker has fired.
 //!
 //! Half of their runs begin with short blackouts of single hosts, from which the observers learn.
-//! That prelude adds to the duration. Runs of less than a minute, and those of `deploys`,
-//! `ordinary-days`, `long-life`, `jobs` and `alarms`, have none.
+//! That prelude adds to the duration. Runs of less than a minute have none, and neither do those of
+//! `deploys` and of all scripts but `routing`.
 //!
 //! - The default: a fault begins every 3 to 15 s, and hits up to a third of the members. The last
 //!   minute has no faults. Key changes, `forget`, `swap-addresses`, `copy-identity`, `lie`,
@@ -44,45 +44,35 @@
 //! - `deploys`: an orchestrator replaces ephemeral pods in batches. They leave, are killed or
 //!   vanish, sometimes during a partition. New pods may get the names or addresses of old ones.
 //!
-//! `ordinary-days` checks that following the guides triggers no alert. Operators run overlapping
-//! tasks on 2 to 30 hosts: restarts, reboots, maintenance, deploys, key rotations, and adding or
-//! retiring hosts. They keep more than half of the hosts up, and finish within the times that they
-//! announce. No member may report a suspect, an outage or a finding, or lose its majority. All
-//! views must converge within 30 s after the work. Finally, a program, an agent or a host really
-//! dies, and all members must detect that in time. The exit code of `phi` and the alert rules are
-//! not simulated; `.ci/full guides` tests them with real agents. In a pair, operators take one host
-//! out at a time, and the other has no majority meanwhile.
+//! # Scripts
 //!
-//! `long-life` checks that an old cluster behaves like a new one. It shortens `forget-after` to one
-//! minute, and runs random episodes for 30 minutes on about 3 to 12 members. They include deploys,
-//! deaths, short-lived workers, partitions, power cuts, and hosts that return from old disks.
-//! Except in power cuts, fewer than half of the members are absent. No history exceeds the limit on
-//! saved tombstones. After each episode, all members must count the right members, and a new one
-//! must be able to join. At the end, only tombstones may remain of the past. Idle traffic may be at
-//! most 25 % higher than at the start, and detection at most one interval slower.
+//! In these scenarios, a script chooses each step while the world runs. They share one type of
+//! step, one ledger of the truth, and [their checkers](#the-checkers-of-scripts). All of that is in
+//! `world/script`.
 //!
-//! `routing` checks the list that clients route by, on 2 to 16 hosts with one to four servers.
-//! Hosts hang while their kernel answers, lose power, shut down with agent and server in either
-//! order, and take over addresses. Servers fail their checks, flap, warm up, and open their ports
-//! late. Meanwhile, agents restart alone or all at once, and links break. Some sites drop ICMP,
-//! lose packets, or limit the rate of connections. Ten times a second, the checker reads the list
-//! of each agent that is not stale, with `below=2`, and on some sites with a label or a floor. A
-//! server that cannot serve must leave it within 20 s, and must not return before it serves again.
-//! A healthy one must stay. `docs/reference/limits.md` and `docs/design/corner-cases.md` have the
-//! exceptions. The limits are those of the default profile.
-//!
-//! `jobs` checks that the alarm of a declared job comes on time, and that only a success clears it.
-//! One host has up to four jobs, whose runs succeed, fail, get SIGTERM, hang, or never begin.
-//! Meanwhile, its agent reloads with the same or other times, restarts, crashes up to 50 times in a
-//! row, and loses power. That agent must decide each state within 0.3 s, and all members must list
-//! it within 15 s. Its disk and its clock are sound.
-//!
-//! `alarms` checks that an alarm ends only when its subject recovers, or when an operator acts.
-//! Each of 3 to 6 hosts has a server and a job. A server crashes, a job fails, a unit does not
-//! start after a reboot, or a host dies. Then all agents restart or lose their power, some with an
-//! old disk, a new member takes the address of the dead host, or that host expires. Each second,
-//! every agent that has run for 30 s must show exactly the true alarms, nothing that the operator
-//! has removed, and no *failed* that rests on a disk.
+//! - `ordinary-days`: operators run overlapping tasks on 2 to 30 hosts: restarts, reboots,
+//!   maintenance, deploys, key rotations, and adding or retiring hosts. They keep more than half of
+//!   the hosts up, or one of a pair, and finish within the times that they announce. Finally, a
+//!   program, an agent or a host really dies.
+//! - `untidy-fleets`: 5 to 9 hosts get lasting defects. phi's port is blocked between some of them,
+//!   hosts expire, strangers take their addresses, agents are stopped, and instances have no port.
+//!   Then agents restart in turn or all at once, and hosts reboot, leave, return from a snapshot or
+//!   join after a first start without settings. Finally, all servers crash.
+//! - `long-life`: with a `forget-after` of one minute, about 3 to 12 members go through 30 minutes
+//!   of deploys, deaths, short-lived workers, partitions, power cuts, and returns from old disks.
+//!   Except in power cuts, fewer than half of the members are absent. No history exceeds the limit
+//!   on saved tombstones.
+//! - `routing`: 2 to 16 hosts have up to four servers each. Hosts hang while their kernel answers,
+//!   lose power, shut down with agent and server in either order, and take over addresses. Servers
+//!   fail their checks, flap, warm up, and open their ports late. Meanwhile, agents restart alone
+//!   or all at once, and links break. Some sites drop ICMP, lose packets, or limit the rate of
+//!   connections. Some clients ask with a label or a floor.
+//! - `jobs`: one host has up to four jobs, whose runs succeed, fail, get SIGTERM, hang, or never
+//!   begin. Meanwhile, its agent reloads with the same or other times, restarts, crashes up to 50
+//!   times in a row, and loses power. Its disk and its clock are sound.
+//! - `alarms`: each of 3 to 6 hosts has a server and a job. A server crashes, a job fails, a unit
+//!   does not start after a reboot, or a host dies. Then all agents restart or lose their power,
+//!   some with an old disk, a new member takes the address of the dead host, or that host expires.
 //!
 //! # Checkers
 //!
@@ -150,6 +140,33 @@
 //! how long each checker was *in force*: it had something to check, and no fault excused the
 //! members.
 //!
+//! ## The checkers of scripts
+//!
+//! Each runs in all scripts, with the limits of the default profile. It may look away only for an
+//! *excuse*: a condition on the ledger that states one limit of the manual. The summary of a run
+//! says for how long each excuse applied. The exit code of `phi` and the alert rules are not
+//! simulated; `.ci/full guides` tests them with real agents.
+//!
+//! - `routing`: a server that cannot serve leaves the list of each agent within 20 s, and does not
+//!   return before it serves again. Nor is one listed whose host has left or expired. A healthy one
+//!   stays. The checker asks with `below=2`: ten times a second in `routing`, and otherwise once.
+//! - `alarms`: each agent that has run for 30 s shows exactly the true alarms, nothing that the
+//!   operator has removed, and no *failed* that is wrong or rests on a disk.
+//! - `jobs`: the agent of a job decides each state within 0.3 s, and all members list it within
+//!   15 s.
+//! - `failover`: if no agent or link changes after a death, each member says within `down-within`
+//!   that the instance has failed. The same holds for a service whose other instances have left or
+//!   expired. No member says that a service has failed while an instance serves.
+//! - `quiet`: until the first fault, no member reports a suspect, an outage or a finding, or loses
+//!   its majority. After one death, it reports only that.
+//! - `count`: after `agree-within` without a change, each member counts exactly the true members.
+//! - `leave`: then, `phi leave` refuses only on the sole link between two members.
+//!
+//! A script also waits for the answers to some of its steps. In `ordinary-days`, all views must
+//! agree within 30 s after the work. In `long-life`, a new member must `join` after each episode,
+//! and as a `newcomer` learn all members. In `old-age`, only tombstones may remain of the past,
+//! idle traffic may be at most 25 % higher than at the start, and detection one interval slower.
+//!
 //! ## The checker of findings
 //!
 //! `phi simulate --findings` injects one fault into a cluster with three zones, and compares each
@@ -193,6 +210,9 @@
 //!    effect.
 //! 2. Say in `tests/protocol/sim/effects.rs` what a run with it must show.
 //! 3. If it occurs in random scenarios, record their digests again with `PHI_ACCEPT_BEHAVIOUR=1`.
+//!
+//! A script gets a new step in `world/script/step.rs`. Say in `effects.rs` what it does, and in the
+//! ledger what it means. Unless the ledger knows it as planned work, it counts as a fault.
 //!
 //! # Order of the modules
 //!
@@ -264,19 +284,8 @@ pub fn run_with_story(scenario: &Scenario, seed: u64) -> (Outcome, Vec<Moment>) 
 }
 
 fn run_world(scenario: &Scenario, seed: u64, with_story: bool) -> (Outcome, Vec<Moment>) {
-    if scenario.is_ordinary() {
-        world::ordinary::run(scenario, seed, with_story)
-    } else if scenario.is_long_life() {
-        world::long_life::run(scenario, seed, with_story)
-    } else if scenario.is_jobs() {
-        world::jobs::run(scenario, seed, with_story)
-    } else if scenario.is_alarms() {
-        world::alarms::run(scenario, seed, with_story)
-    } else if scenario.is_routing() {
-        world::routing::run(scenario, seed, with_story)
-    } else {
-        World::new(&scenario.sized_by(seed), seed, with_story).run()
-    }
+    let scripted = world::script::run(scenario, seed, with_story);
+    scripted.unwrap_or_else(|| World::new(&scenario.sized_by(seed), seed, with_story).run())
 }
 
 /// Adds a finding if a second run of the same scenario and seed differs from the first one.

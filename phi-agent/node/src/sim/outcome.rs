@@ -35,6 +35,8 @@ pub struct Outcome {
     /// For how long each checker was in force (s). At other times it could not have fired, because
     /// there was nothing to check, or a fault excused the members.
     pub in_force_s: BTreeMap<&'static str, f64>,
+    /// For how long a checker looked away because of each limit of the manual (s).
+    pub excused_s: BTreeMap<&'static str, f64>,
     /// The deaths, and when others noticed them.
     pub deaths: Vec<Death>,
     /// Reports that a member is down, although it ran undisturbed and could be reached.
@@ -201,6 +203,7 @@ impl Outcome {
         let in_force = tally.in_force.into_iter();
         Self {
             in_force_s: in_force.map(|(checker, time)| (checker, time.as_secs_f64())).collect(),
+            excused_s: BTreeMap::new(),
             scenario: scenario.name.clone(),
             seed,
             nodes: scenario.nodes,

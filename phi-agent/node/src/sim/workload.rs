@@ -61,7 +61,7 @@ pub(super) enum Life {
     Ended,
 }
 
-#[derive(Debug)]
+#[derive(Clone, Debug)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Program {
     pub(super) name: Name,

@@ -98,7 +98,9 @@ pub(super) fn summary(outcomes: &[Outcome], took: Duration) -> String {
         occurred(outcomes).iter().map(|(fault, count)| format!("{fault} {count}")).collect();
     line(&mut text, format_args!("faults             {}", occurred.join(", ")));
     waits(&mut text, outcomes);
-    times_in_force(&mut text, outcomes);
+    // A checker that is always excused proves nothing.
+    times(&mut text, "checkers in force", outcomes.iter().map(|outcome| &outcome.in_force_s));
+    times(&mut text, "excuses", outcomes.iter().map(|outcome| &outcome.excused_s));
     if let [one] = outcomes {
         line(&mut text, format_args!("trace              {}", one.trace));
     }
@@ -118,20 +120,24 @@ fn waits(text: &mut String, outcomes: &[Outcome]) {
     line(text, format_args!("waits              {}", sums.join(", ")));
 }
 
-/// Prints for how long each checker could have fired. One that is always excused proves nothing.
-fn times_in_force(text: &mut String, outcomes: &[Outcome]) {
+/// Prints the total time of each checker, or of each excuse, in all `runs`.
+fn times<'a>(
+    text: &mut String,
+    title: &str,
+    runs: impl Iterator<Item = &'a BTreeMap<&'static str, f64>>,
+) {
     let mut sums: BTreeMap<&str, f64> = BTreeMap::new();
-    for (checker, seconds) in outcomes.iter().flat_map(|outcome| &outcome.in_force_s) {
-        *sums.entry(checker).or_default() += seconds;
+    for (name, seconds) in runs.flatten() {
+        *sums.entry(name).or_default() += seconds;
     }
-    let shown = |(checker, seconds): (&str, f64)| {
+    let shown = |(name, seconds): (&str, f64)| {
         let time = if seconds > 0.0 { length(seconds) } else { "never".to_owned() };
-        format!("{checker} {time}")
+        format!("{name} {time}")
     };
     let times: Vec<String> = sums.into_iter().map(shown).collect();
-    // Ordinary days and long lives have checks of their own.
+    // Only scripts have excuses.
     if !times.is_empty() {
-        line(text, format_args!("checkers in force  {}", times.join(", ")));
+        line(text, format_args!("{title:18} {}", times.join(", ")));
     }
 }
 

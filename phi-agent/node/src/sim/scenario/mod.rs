@@ -142,6 +142,8 @@ pub(super) enum Draw {
     Jobs,
     /// Hosts, servers and jobs stay broken through restarts of all agents, power cuts and expiry.
     Alarms,
+    /// Operators do routine work in a fleet with small, lasting defects.
+    UntidyFleets,
 }
 
 /// The limits that checkers apply.
@@ -369,6 +371,11 @@ impl Scenario {
         Self { safeguards: self.safeguards.with_shrunk_limits(), ..self }
     }
 
+    /// Lets a short `forget-after` stand for the default, so that expired hosts keep their alarms.
+    pub(super) fn with_short_days(self) -> Self {
+        Self { safeguards: self.safeguards.with_short_days(), ..self }
+    }
+
     /// Returns whether members rarely need a probe while there is no fault.
     pub(super) fn has_good_network(&self) -> bool {
         let is_quick =
@@ -468,27 +475,6 @@ impl Scenario {
         )
     }
 
-    /// Returns whether operators work in the world, in place of faults.
-    pub(super) const fn is_ordinary(&self) -> bool {
-        matches!(self.faults, Faults::Random(Draw::OrdinaryDays))
-    }
-
-    pub(super) const fn is_long_life(&self) -> bool {
-        matches!(self.faults, Faults::Random(Draw::LongLife))
-    }
-
-    pub(super) const fn is_routing(&self) -> bool {
-        matches!(self.faults, Faults::Random(Draw::Routing))
-    }
-
-    pub(super) const fn is_jobs(&self) -> bool {
-        matches!(self.faults, Faults::Random(Draw::Jobs))
-    }
-
-    pub(super) const fn is_alarms(&self) -> bool {
-        matches!(self.faults, Faults::Random(Draw::Alarms))
-    }
-
     /// Returns when the first planned fault begins and ends (s).
     pub(super) fn first_fault_s(&self) -> Range<f64> {
         let first = match &self.faults {
@@ -523,7 +509,12 @@ impl Scenario {
             Faults::Random(Draw::Graphs) => graphs::draw(nodes, &mut rng),
             Faults::Random(Draw::Services) => outages::draw(nodes, duration, &mut rng),
             Faults::Random(
-                Draw::OrdinaryDays | Draw::LongLife | Draw::Routing | Draw::Jobs | Draw::Alarms,
+                Draw::OrdinaryDays
+                | Draw::LongLife
+                | Draw::Routing
+                | Draw::Jobs
+                | Draw::Alarms
+                | Draw::UntidyFleets,
             ) => Vec::new(),
             Faults::Planned(planned) => {
                 let mut resolve = |targets: &Targets| targets.resolve(self.nodes, &mut rng);

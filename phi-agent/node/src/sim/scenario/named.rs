@@ -53,6 +53,7 @@ shipped!(
     "services",
     "slow-start",
     "two-sites",
+    "untidy-fleets",
     "vm-migration",
 );
 

@@ -6,8 +6,7 @@ mod instances;
 use std::ops::Range;
 use std::time::Duration;
 
-use super::planned::site::Site;
-use super::script::SECOND;
+use super::script::{SECOND, Site};
 use crate::proto::Profile;
 use crate::services::verdict::{Question, Verdict};
 use crate::sim::facts::Phase;
@@ -30,7 +29,7 @@ fn scenario(members: usize, without: Option<&str>) -> Scenario {
 }
 
 fn site(scenario: &Scenario, seed: u64) -> Site {
-    let mut site = Site::new(scenario, seed, &[(PRIMARY, Watch::Settings)]);
+    let mut site = Site::unchecked(scenario, seed, &[(PRIMARY, Watch::Settings)]);
     site.pass(8 * scenario.interval);
     site
 }

@@ -192,7 +192,7 @@ impl World {
         pairs.filter(|(from, to)| is_way(*from, *to)).collect()
     }
 
-    fn close(&mut self, ways: &Ways, effect: Effect, begins: bool) {
+    pub(super) fn close(&mut self, ways: &Ways, effect: Effect, begins: bool) {
         for (from, to) in self.pairs(ways) {
             self.truth.close(from, to, begins);
             if effect == Effect::Cut {

@@ -1,6 +1,5 @@
 //! The world: hosts, the network and the faults. It handles one event after the other.
 
-pub(super) mod alarms;
 mod deploys;
 mod embedded;
 mod event_queue;
@@ -11,24 +10,20 @@ mod inspect;
 mod checks;
 #[cfg(test)]
 mod confirmation_tests;
-pub(super) mod jobs;
 #[cfg(test)]
 mod lapse_tests;
 pub(super) mod levels;
-pub(super) mod long_life;
 #[cfg(test)]
 mod majority_tests;
-pub(super) mod ordinary;
 #[cfg(test)]
 mod planned;
 mod records;
-pub(super) mod routing;
-mod script;
+pub(super) mod script;
 mod services;
 mod sessions;
 mod turn;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use phi_core::Timestamp;
@@ -76,6 +71,8 @@ pub(super) struct World {
     held: BTreeMap<usize, Vec<Flight>>,
     /// The ways between hosts and their observers that faults have cut.
     rings: BTreeMap<usize, Ways>,
+    /// The ways on which a firewall blocks only the port of the agents.
+    blocked: BTreeSet<(HostId, HostId)>,
     liars: BTreeMap<HostId, Liar>,
     embedded: Embedded,
     /// Whether hosts with programs may start with a wrong clock or a bad disk.
@@ -131,6 +128,7 @@ impl World {
             swapped: BTreeMap::new(),
             held: BTreeMap::new(),
             rings: BTreeMap::new(),
+            blocked: BTreeSet::new(),
             liars: BTreeMap::new(),
             embedded: Embedded::default(),
             has_bad_boots: scenario.has_programs(),

@@ -50,7 +50,8 @@ impl World {
                 packet: answer(port),
             });
         }
-        if host.firewalls > 0 && matches!(packet, Packet::Connect | Packet::Datagram(_)) {
+        let is_blocked = host.firewalls > 0 || self.blocked.contains(&(from.host, to.host));
+        if is_blocked && matches!(packet, Packet::Connect | Packet::Datagram(_)) {
             return;
         }
         if let Packet::Connect = packet {

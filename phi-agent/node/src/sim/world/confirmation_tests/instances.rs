@@ -14,7 +14,7 @@ const ASKER: usize = 1;
 
 fn two_instances(members: usize, without: Option<&str>, seed: u64) -> Site {
     let servers = [(PRIMARY, Watch::Parent), (HostId::new(ASKER), Watch::Parent)];
-    let mut site = Site::new(&scenario(members, without), seed, &servers);
+    let mut site = Site::unchecked(&scenario(members, without), seed, &servers);
     site.pass(8 * SECOND);
     site
 }
@@ -38,7 +38,7 @@ impl Site {
 
     fn crash_own_instance(&mut self) {
         self.set_life(HostId::new(ASKER), Life::Dead);
-        self.world.report_programs(vec![HostId::new(ASKER)]);
+        self.world.report_programs();
         assert!(self.comes_to_list_as_down(HostId::new(ASKER)));
     }
 }

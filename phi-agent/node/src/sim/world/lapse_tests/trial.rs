@@ -11,6 +11,7 @@ use crate::sim::history::{Change, Moment, State};
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
+use crate::sim::world::script::Agents;
 use crate::sim::world::{START, World};
 use crate::wire::Interval;
 
@@ -189,11 +190,7 @@ impl Run {
             host: format!("n{host}").parse().ok(),
             service: format!("{:032}", 0).parse().ok(),
         };
-        let mut has_failed = false;
-        self.world.with_process(HostId::new(observer), |process, now, outputs| {
-            has_failed = process.has_failed(&who, now, outputs);
-        });
-        has_failed
+        Agents::of(&mut self.world).has_failed(observer, &who)
     }
 
     /// Returns the findings of `host` that are not over.

@@ -3,14 +3,14 @@
 use std::time::Duration;
 
 use crate::sim::rng::SimRng;
-use Step::{
+use Work::{
     AnnounceWindow, End, Forget, Leave, LeaveForMaintenance, PowerOff, Recover, Relabel, Remove,
     Restart, Sigterm,
 };
 
 /// What an operator does on the host, or with `Forget` on another one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Step {
+pub(super) enum Work {
     Leave,
     LeaveForMaintenance,
     Sigterm,
@@ -29,11 +29,11 @@ pub(super) enum Step {
     Forget,
 }
 
-pub(super) const MAINTENANCE: &[Step] = &[LeaveForMaintenance, PowerOff];
-pub(super) const REMOVAL: &[Step] = &[Remove, Sigterm, PowerOff];
-pub(super) const RECOVERY: &[Step] = &[Recover, Sigterm];
+pub(super) const MAINTENANCE: &[Work] = &[LeaveForMaintenance, PowerOff];
+pub(super) const REMOVAL: &[Work] = &[Remove, Sigterm, PowerOff];
+pub(super) const RECOVERY: &[Work] = &[Recover, Sigterm];
 
-const OPERATIONS: [&[Step]; 17] = [
+const OPERATIONS: [&[Work]; 17] = [
     &[Leave, PowerOff],
     MAINTENANCE,
     &[Sigterm],
@@ -80,7 +80,7 @@ pub(super) struct Fault {
 
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Case {
-    pub(super) steps: &'static [Step],
+    pub(super) steps: &'static [Work],
     pub(super) members: usize,
     /// The time between the work on a server and the next step.
     pub(super) gap: Duration,

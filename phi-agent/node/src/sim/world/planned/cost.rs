@@ -3,7 +3,7 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use super::site::{MAINTENANCE, SIGTERM, Site};
+use super::site::MAINTENANCE;
 use super::view::View;
 use crate::engine::Input;
 use crate::proto::{Confirmation, Liveness};
@@ -13,6 +13,7 @@ use crate::sim::place::{HostId, Hosts};
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
 use crate::sim::workload::{USER, Watch};
+use crate::sim::world::script::{SIGTERM, Site};
 use crate::wire::Labels;
 
 const HOST: HostId = HostId(0);
@@ -25,7 +26,7 @@ const fn ms(millis: u64) -> Duration {
 fn site(members: usize, seed: u64) -> Site {
     let scenario = Scenario::quiet("stops", members, Duration::from_mins(10));
     let servers: Vec<_> = (0..members).map(|host| (HostId::new(host), Watch::Settings)).collect();
-    Site::new(&scenario, seed, &servers)
+    Site::unchecked(&scenario, seed, &servers)
 }
 
 impl Site {
@@ -74,7 +75,7 @@ fn a_host_that_is_cut_off_gives_up_its_majority_long_before_its_wait_ends() {
     for members in [2, 3, 8] {
         let mut site = site(members, 2);
         site.cut_off_from(Hosts::all(members), true);
-        site.world.stop_agent(HOST, MAINTENANCE);
+        site.take(MAINTENANCE, HOST.index());
         site.pass(ms(550));
         assert!(site.holds_majority());
         site.pass(ms(60));
@@ -91,7 +92,7 @@ fn an_agent_that_waits_for_a_confirmation_gives_no_list() {
     let mut site = site(2, 11);
     let gives_list = |site: &mut Site| View::of(HOST, HOST, &mut site.world).is_listed.is_some();
     site.world.kill(HostId::new(1), Phase::Dead, "host-death");
-    site.world.stop_agent(HOST, SIGTERM);
+    site.take(SIGTERM, HOST.index());
     assert!(gives_list(&mut site));
     site.pass(ms(1_000));
     assert!(!gives_list(&mut site));
@@ -102,7 +103,7 @@ fn the_operator_can_end_the_wait() {
     for waited in [ms(100), ms(3_000)] {
         let mut site = site(3, 3);
         site.cut_off_from(Hosts::all(3), true);
-        site.world.stop_agent(HOST, SIGTERM);
+        site.take(SIGTERM, HOST.index());
         site.pass(waited);
         site.world.tell(HOST, Input::StopWaiting);
         site.pass(ms(610));
@@ -145,7 +146,7 @@ fn refusals_alone_do_not_end_the_wait() {
 fn a_silent_member_counts_even_while_others_stop() {
     let mut site = site(3, 8);
     site.cut_off_from(Hosts::of([2]), true);
-    site.world.stop_agent(HostId::new(1), SIGTERM);
+    site.take(SIGTERM, 1);
     assert_eq!(site.timed_stop(HOST).1, Confirmation::Missing);
 }
 
@@ -154,7 +155,7 @@ fn a_silent_member_counts_even_while_others_stop() {
 fn a_member_that_restarts_during_the_wait_confirms() {
     let (mut site, other) = (site(2, 6), HostId::new(1));
     site.world.kill(other, Phase::Crashed, "crash");
-    site.world.stop_agent(HOST, MAINTENANCE);
+    site.take(MAINTENANCE, HOST.index());
     site.pass(ms(4_000));
     site.world.start(other);
     let (time, confirmation) = site.timed_stop(HOST);
@@ -177,7 +178,7 @@ fn a_process_that_has_lost_its_start_counter_gets_a_confirmation() {
     site.world.forget_start(HOST);
     site.cut_off_from(Hosts::all(3), true);
     site.world.start(HOST);
-    site.world.stop_agent(HOST, MAINTENANCE);
+    site.take(MAINTENANCE, HOST.index());
     site.pass(ms(3_000));
     site.cut_off_from(Hosts::all(3), false);
     assert_matches!(site.timed_stop(HOST).1, Confirmation::By(_));
@@ -189,7 +190,7 @@ fn a_process_that_has_lost_its_start_counter_gets_a_confirmation() {
 fn an_agent_that_has_written_its_last_record_refuses_a_maintenance() {
     let (mut site, name) = (site(3, 10), "s0".parse().unwrap());
     site.cut_off_from(Hosts::all(3), true);
-    site.world.stop_agent(HOST, SIGTERM);
+    site.take(SIGTERM, HOST.index());
     site.pass(ms(2_000));
     let mut is_accepted = None;
     site.world.with_process(HOST, |process, now, outputs| {
@@ -272,7 +273,7 @@ fn long_24_agents_that_leave_at_once_end_soon_and_none_is_unconfirmed() {
         let (mut site, mut rng) = (site(24, seed), SimRng::new(seed, 0));
         let spacing = Duration::from_micros([0, 100, 1_000, 10_000][rng.below(4)]);
         for host in 0..24 {
-            site.world.stop_agent(HostId::new(host), MAINTENANCE);
+            site.take(MAINTENANCE, host);
             site.pass(rng.between(Duration::ZERO, spacing));
         }
         site.pass(ms(2_700));

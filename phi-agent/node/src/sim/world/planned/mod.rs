@@ -6,7 +6,7 @@
 
 mod case;
 mod cost;
-pub(super) mod site;
+mod site;
 mod together;
 mod view;
 
@@ -17,7 +17,7 @@ use std::time::Duration;
 use crate::proto::{Confirmation, Liveness};
 use crate::sim::rng::SimRng;
 use case::{Case, Fault, Kind};
-use site::{Ending, Site};
+use site::Ending;
 use view::View;
 
 /// The cases in the sample.
@@ -39,7 +39,7 @@ enum Difference {
 
 /// Runs cases that differ only in their fault, perhaps `without` a safeguard.
 fn differences(cases: &[Case], without: Option<&str>) -> Vec<(Difference, String)> {
-    let expected = Site::run(&Case { fault: None, ..cases[0] }, None);
+    let expected = site::run(&Case { fault: None, ..cases[0] }, None);
     cases.iter().filter_map(|case| difference(case, &expected, without)).collect()
 }
 
@@ -49,7 +49,7 @@ fn difference(
     expected: &Ending,
     without: Option<&str>,
 ) -> Option<(Difference, String)> {
-    let actual = Site::run(case, without);
+    let actual = site::run(case, without);
     // Without the wait, a command succeeds whether or not a member has heard it.
     let is_reported = without != Some("confirmed-leave");
     if is_reported && !matches!(actual.confirmation, None | Some(Confirmation::By(_))) {

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::site::{MAINTENANCE, SIGTERM, Site};
+use super::site::MAINTENANCE;
 use super::view::View;
 use crate::sim::facts::Phase;
 use crate::sim::network::rule::Ways;
@@ -10,6 +10,7 @@ use crate::sim::place::{HostId, Hosts};
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
 use crate::sim::workload::Watch;
+use crate::sim::world::script::{SIGTERM, Site};
 
 const fn ms(millis: u64) -> Duration {
     Duration::from_millis(millis)
@@ -22,7 +23,7 @@ fn site(members: usize, seed: u64, hands_over: bool) -> Site {
         scenario = scenario.without("handover").unwrap();
     }
     let servers: Vec<_> = (0..members).map(|host| (HostId::new(host), Watch::Settings)).collect();
-    Site::new(&scenario, seed, &servers)
+    Site::unchecked(&scenario, seed, &servers)
 }
 
 /// The first `rack` hosts of seven are cut off for some seconds, and stop for maintenance with a
@@ -34,7 +35,7 @@ fn rack_reboot_fails_over(rack: usize, gap: Duration, seed: u64, hands_over: boo
     site.world.switch_cut(0, &cut, true);
     let hosts = || (0..rack).map(HostId::new);
     for host in hosts() {
-        site.world.stop_agent(host, MAINTENANCE);
+        site.take(MAINTENANCE, host.index());
         site.pass(gap);
     }
     site.pass(heals_at - site.world.now);
@@ -69,7 +70,7 @@ fn shutdown_bytes(members: u32, time: Duration, hands_over: bool) -> u64 {
         host.sent_bytes = 0;
     }
     for host in 0..members as usize {
-        site.world.stop_agent(HostId::new(host), SIGTERM);
+        site.take(SIGTERM, host);
         site.pass(time / members);
     }
     site.wait_until(|site| site.world.hosts.iter().all(|host| host.process.is_none()));

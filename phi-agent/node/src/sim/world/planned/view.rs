@@ -5,6 +5,7 @@ use crate::services::verdict::Who;
 use crate::services::{Query, ServiceReason};
 use crate::sim::place::HostId;
 use crate::sim::world::World;
+use crate::sim::world::script::Agents;
 use crate::wire::Labels;
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -30,11 +31,7 @@ pub(super) struct ServiceView {
 impl View {
     pub(super) fn of(observer: HostId, subject: HostId, world: &mut World) -> Self {
         let who = Who { host: format!("n{}", subject.index()).parse().ok(), service: None };
-        let mut has_host_failed = false;
-        world.with_process(observer, |process, now, outputs| {
-            has_host_failed = process.has_failed(&who, now, outputs);
-        });
-
+        let has_host_failed = Agents::of(world).has_failed(observer.index(), &who);
         let id = world.hosts[subject.index()].id;
         let host = &mut world.hosts[observer.index()];
         let engine = host.process.as_mut().expect("each fault has ended").engine_mut();
