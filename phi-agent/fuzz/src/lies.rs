@@ -11,8 +11,8 @@ use phi_node::internal::wire::{
     Accusation, Ack, Address, AddressNote, Challenge, Cookie, Digest, Echo, Gossip, Grounds,
     Heartbeat, Hello, Identity, Interval, Introduction, Join, Labels, Leave, LeaveAck, LeaveToken,
     List, Lookup, Message, Page, Presence, Probe, Pull, Query, Refusal, Refused, Relay,
-    RelayedVouch, Report, Rumor, Rumors, SentAt, SessionToken, SharedProof, Sight, Span, Version,
-    Welcome, WireState,
+    RelayedVouch, Report, Rumor, Rumors, SPOKEN, SentAt, SessionToken, SharedProof, Sight, Span,
+    Version, Welcome, WireState,
 };
 
 use crate::test_network;
@@ -138,7 +138,7 @@ impl Lie {
             }
             Kind::Challenge => Message::Challenge(Challenge { cookie }),
             Kind::Join => {
-                let (challenge, identity) = (Cookie([1; 16]), self.identity());
+                let (challenge, identity) = (Cookie::new(SPOKEN, [1; 16]), self.identity());
                 let (cluster, runs_for) = (cluster(), self.time.span());
                 Message::Join(Join {
                     cookie,

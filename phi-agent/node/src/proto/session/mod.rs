@@ -39,16 +39,16 @@ mod tests {
     use crate::proto::fixture::*;
     use crate::proto::send::greeting::hello;
     use crate::proto::send::repair;
-    use crate::wire::{Challenge, Cookie, Datagram, Message, SessionToken};
+    use crate::wire::{Challenge, Cookie, Datagram, Message, SPOKEN, SessionToken};
 
     #[test]
     fn a_slow_challenge_still_draws_one_join() {
         let (mut members, mut net) = layers(0);
-        let (mut sessions, peer) = (Sessions::new(&[0; 32], crate::wire::SPOKEN, NOW), presence(1));
+        let (mut sessions, peer) = (Sessions::new(&[0; 32], SPOKEN, NOW), presence(1));
         hello::visit(peer.addr, &mut net);
         repair::proceed(&members, &mut net);
         net.cx.now = NOW + std::time::Duration::from_secs(40);
-        let challenge = Challenge { cookie: Cookie([7; 16]) };
+        let challenge = Challenge { cookie: Cookie::new(SPOKEN, [7; 16]) };
         let datagram = Datagram {
             session: peer.session,
             sequence: 1,

@@ -198,15 +198,19 @@ fn encode_query(
     body::encode(&(incarnation, subject, padding))
 }
 
-/// A tag with a damaged value counts as none.
+/// A tag with a damaged value, or in a Query about a real member, counts as none.
 fn decode_query(bytes: &[u8]) -> Result<Body, DecodeBodyError> {
     let (incarnation, subject, padding): (_, _, Padding) = body::decode(bytes)?;
     if padding.starts_with(OFFER_TAG) {
         return Ok(Body::Records(Packet { asks: true, ..Packet::default() }));
     }
-    let message = if let Some(joiner) = value_after(INTRODUCTION_TAG, &padding) {
+    let message = if subject == INTRODUCTION_SUBJECT
+        && let Some(joiner) = value_after(INTRODUCTION_TAG, &padding)
+    {
         Message::Introduction(Introduction { incarnation, joiner })
-    } else if let Some(note) = value_after(ADDRESS_TAG, &padding) {
+    } else if subject == ADDRESS_SUBJECT
+        && let Some(note) = value_after(ADDRESS_TAG, &padding)
+    {
         Message::Address(Address { incarnation, note })
     } else {
         Message::Query(Query { incarnation, subject })

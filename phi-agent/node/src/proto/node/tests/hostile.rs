@@ -14,7 +14,7 @@ use crate::proto::{DropReason, Event, Liveness};
 use crate::wire::{
     Accusation, Challenge, Cookie, Datagram, Digest, Echo, Gossip, Grounds, Header, Heartbeat,
     Hello, Interval, Join, Kind, Labels, Leave, LeaveToken, List, Message, Page, Presence, Pull,
-    Refusal, Refused, Relay, Rumor, Rumors, SentAt, SessionToken, Span, WireState,
+    Refusal, Refused, Relay, Rumor, Rumors, SPOKEN, SentAt, SessionToken, Span, WireState,
 };
 
 const SECOND: Duration = Duration::from_secs(1);
@@ -248,7 +248,7 @@ fn forged_challenges_draw_few_answers() {
     net.transmissions.clear();
     for _ in 0..1_000 {
         for from in [seed, addr(1)] {
-            let challenge = Message::Challenge(Challenge { cookie: Cookie([7; 16]) });
+            let challenge = Message::Challenge(Challenge { cookie: Cookie::new(SPOKEN, [7; 16]) });
             let (session, session_token) = (SessionId::from_bits(7), SessionToken::default());
             let forged = Datagram { session, sequence: 1, session_token, message: challenge };
             net.deliver(3, from, &forged.encode().expect("fits"));

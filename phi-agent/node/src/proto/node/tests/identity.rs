@@ -7,7 +7,7 @@ use super::faults::alarms;
 use crate::ident::{NodeId, SessionId};
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Change, Liveness};
-use crate::wire::{Challenge, Cookie, Datagram, Message, Refusal, Refused, SessionToken};
+use crate::wire::{Challenge, Cookie, Datagram, Message, Refusal, Refused, SPOKEN, SessionToken};
 
 const SECOND: Duration = Duration::from_secs(1);
 
@@ -138,7 +138,7 @@ fn deny(net: &mut Net, liar: u16) {
             Datagram { session, sequence: 1, session_token: SessionToken::default(), message };
         net.deliver(1, addr(liar), &datagram.encode().expect("fits"));
     };
-    send(Message::Challenge(Challenge { cookie: Cookie([7; 16]) }));
+    send(Message::Challenge(Challenge { cookie: Cookie::new(SPOKEN, [7; 16]) }));
     let (_, _, answer) = net.transmissions.last().expect("an answer");
     let answer = Datagram::decode(answer).expect("legal").message;
     let join = if let Message::Join(join) = answer { Some(join) } else { None };
