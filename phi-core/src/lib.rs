@@ -72,8 +72,8 @@
 //! | intervals until `Down`, after the first heartbeat | 4.4 | 28 |
 //! | after 60 on-time heartbeats | 4.4 | 15 |
 //! | after 3,600 | 3 | 3 |
-//! | after reported outages of over 10 intervals, once heartbeats are regular | unchanged | unchanged |
-//! | right after two such outages with [one heartbeat between](guide#outages-and-crash-loops) | 30 | 30 |
+//! | after outages of over 10 intervals, once heartbeats are regular | unchanged | unchanged |
+//! | right after [two such outages in a row](guide#outages-and-crash-loops) | 30 | 30 |
 //! | after one shorter stall | 4.4 | up to 30 |
 //! | after repeated delays | up to 30 | up to 30 |
 //! | false alarms in 10,000 heartbeats | 4.2 | 1.6 |

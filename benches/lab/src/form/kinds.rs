@@ -4,7 +4,8 @@ use anyhow::{Context as _, Result};
 
 use crate::tool;
 
-/// Probes and acks have one number in each version of the format, so that a run can compare releases.
+/// Probes and acks have one number in each version of the format, so that a run can compare
+/// releases.
 const RULES: &str = "table ip kinds {
 counter probes {}
 counter records {}

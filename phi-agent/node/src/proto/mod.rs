@@ -175,7 +175,7 @@ pub(crate) mod internal {
         EventDetail, Fault, ForgetError, Heard, InternalInput, InternalOutput, LISTENED_MAX,
         Memory, REMEMBERED_MAX, SEEDS_MAX, SeedState,
     };
-    pub use super::membership::absence::forget::EXPIRED_MAX;
+    pub use super::membership::departures::forget::EXPIRED_MAX;
     pub use super::membership::{START_MAX, Setup};
     #[cfg(feature = "sim")]
     pub use super::mocks::{Mocks, Transmit};

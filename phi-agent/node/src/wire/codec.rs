@@ -1,30 +1,18 @@
 //! Turns messages into the bodies of each version that this release speaks, and back.
 //!
-//! This is the only file that calls [`version_1`]. To drop that version, delete its module, and the
+//! This is the only file that calls [`version_1`]. To drop that version, delete its module,
+//! the tests in `tests/protocol/sim/versions.rs`, and the
 //! lines here that name it.
 
 use super::body::{DecodeBodyError, EncodeBodyError};
 use super::message::{Kind, Message};
+pub(crate) use super::payload::{Body, Encoded};
 use super::record::Packet;
 use super::version::{Version, Versions};
 use super::version_1;
 
 /// The versions that this release speaks.
 pub const SPOKEN: Versions = Versions { oldest: version_1::VERSION, newest: Version::NEWEST };
-
-/// What a datagram carries.
-#[derive(Debug)]
-pub(crate) enum Body {
-    Message(Message),
-    Records(Packet),
-}
-
-/// The body of a datagram, with the byte for the kind in its header.
-#[derive(Debug)]
-pub(crate) struct Encoded {
-    pub(crate) code: u8,
-    pub(crate) bytes: Vec<u8>,
-}
 
 /// Returns the kind that this byte in a header stands for.
 pub(super) fn kind_of(code: u8) -> Option<Kind> {

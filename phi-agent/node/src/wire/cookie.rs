@@ -4,8 +4,8 @@ use bincode::{Decode, Encode};
 
 use super::version::{Version, Versions};
 
-/// It begins each cookie that names versions. Releases up to 0.15.0 made cookies of 16 random bytes,
-/// and return any cookie unread.
+/// It begins each cookie that names versions. Releases up to 0.15.0 made cookies of 16 random
+/// bytes, and return any cookie unread.
 const TAG: [u8; 4] = *b"phiv";
 
 /// Bytes that only the sender of a challenge can make. A member that returns them proves that it

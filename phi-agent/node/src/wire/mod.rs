@@ -72,7 +72,8 @@
 //! 13 Pull        incarnation, table (digest)
 //! 16 Report      incarnation, subject, what the sender knows about it
 //! 17 Records     see below
-//! 18 Welcome     cookie, token, version (1 byte), identity, running for, accused, seen at (address)
+//! 18 Welcome     cookie, token, version (1 byte), identity, running for, accused,
+//!                seen at (address)
 //! 19 Heartbeat   incarnation, number, sent, interval, echo, accused, stall, hello (0 or 1),
 //!                table (32 bits), proof or none, rumors
 //! 20 Gossip      incarnation, rumors
@@ -107,8 +108,8 @@
 //!                4 same identity, but the receiver has the lower session, 5 unknown key
 //! ```
 //!
-//! A datagram has up to 40 rumors. Piggybacked ones take up to 900 bytes. Each rumor begins with its
-//! length. A reader skips and counts a rumor that it does not understand, and ignores any bytes
+//! A datagram has up to 40 rumors. Piggybacked ones take up to 900 bytes. Each rumor begins with
+//! its length. A reader skips and counts a rumor that it does not understand, and ignores any bytes
 //! after the fields that it knows.
 //!
 //! ```text
@@ -198,12 +199,15 @@
 //! Agents of two releases form one cluster during an upgrade. So ask what the older one does with
 //! your addition:
 //!
-//! | to add | do this | an older agent |
-//! |---|---|---|
-//! | a fact about a member | Add a field to the record or to its packet, under a new number. | skips it, and forwards it in a record |
-//! | a rumor | Append a variant to [`Rumor`]. | skips and counts it, and does not pass it on |
-//! | a message | Add a line with a new number to `messages!`, and a struct. | drops and counts that datagram |
-//! | a field of a message, or something that the receiver must understand | Raise [`Version::NEWEST`], and give the changed messages new numbers. Move their old bodies into a module that converts them, and call it from `codec`. | gets the old form |
+//! - **A fact about a member.** Add a field to the record or to its packet, under a new number. An
+//!   older agent skips it, and forwards it in a record.
+//! - **A rumor.** Append a variant to [`Rumor`]. An older agent skips and counts it, and does not
+//!   pass it on.
+//! - **A message.** Add a line with a new number to `messages!`, and a struct. An older agent drops
+//!   and counts that datagram.
+//! - **A field of a message, or something that the receiver must understand.** Raise
+//!   [`Version::NEWEST`], and give the changed messages new numbers. Move their old bodies into a
+//!   module that converts them, and call it from `codec`. An older agent then gets the old form.
 //!
 //! The compiler then asks for a rule in `proto/node`. Add sample bytes to `tests/protocol/wire.rs`.
 //! A release may stop speaking a version once the release before it speaks a newer one.
@@ -217,10 +221,12 @@ mod header;
 pub(crate) mod link_report;
 mod message;
 pub(crate) mod path;
+mod payload;
 mod presence;
 mod proof;
 pub(crate) mod reach;
 pub(crate) mod record;
+mod refusal;
 mod report;
 mod rumor;
 mod rumors;
@@ -251,12 +257,12 @@ pub use message::*;
 pub(crate) use presence::member;
 pub use presence::{PRESENCES_MAX, Presence, fit_page};
 pub use proof::SharedProof;
+pub use refusal::Refusal;
 pub use report::{Level, Query, Report, Sight, Stall, Staller};
 pub use rumor::{
-    ACCUSERS_TOLD, Accusation, Cause, Grounds, LeaveToken, Lookup, Reason, RelayedVouch, Rumor,
-    WireState,
+    ACCUSERS_TOLD, Accusation, Cause, Grounds, LeaveToken, Lookup, Reason, RelayedVouch, WireState,
 };
-pub use rumors::{RUMORS_MAX, Rumors, fit_rumors};
+pub use rumors::{RUMORS_MAX, Rumor, Rumors, fit_rumors};
 pub use values::Values;
 pub use version::{Version, Versions};
 

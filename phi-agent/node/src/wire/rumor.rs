@@ -1,4 +1,4 @@
-//! News about members, which travels from one to the next. Each rumor carries what orders it.
+//! The parts of a rumor: states, accusations, causes and questions. Each carries what orders it.
 //!
 //! The protocol decides what a rumor changes, and whether to believe it.
 
@@ -7,65 +7,7 @@ use std::time::Duration;
 use bincode::{Decode, Encode};
 
 use super::bounded::{List, Span};
-use super::presence::Presence;
 use crate::ident::{Incarnation, Name, NodeId};
-
-/// One piece of news. Its number on the wire is its place in this list, so only append.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-#[expect(clippy::exhaustive_enums, reason = "the compiler must ask for a rule for each new kind")]
-pub enum Rumor {
-    /// A member exists, with everything that others need to know about it.
-    Presence(Box<Presence>),
-    /// A member has a new state.
-    Found {
-        /// The member.
-        id: NodeId,
-        /// Its incarnation.
-        incarnation: Incarnation,
-        /// The state.
-        wire_state: WireState,
-    },
-    /// The sender accuses a member of being gone. No member accuses in the name of another one.
-    Accusation(Accusation),
-    /// The sender withdraws its accusation.
-    Retraction {
-        /// The member that it was about.
-        subject: NodeId,
-        /// The number of this claim. It is higher than that of the accusation.
-        round: u64,
-    },
-    /// The sender heard a member itself, and may know that the member hears it.
-    Vouch {
-        /// The member that was heard.
-        subject: NodeId,
-        /// Its incarnation.
-        incarnation: Incarnation,
-        /// How long ago it was heard.
-        age: Span,
-        /// How long ago the sender sent what the member heard last.
-        heard: Option<Span>,
-    },
-    /// One side of a partition believes that a member is down. The member can answer.
-    Notice {
-        /// The member.
-        id: NodeId,
-        /// Its incarnation.
-        incarnation: Incarnation,
-    },
-    /// Why a member is down. It comes before the news that it is.
-    Cause(Box<Cause>),
-    /// An operator removes a member that is gone.
-    Forget {
-        /// The member.
-        id: NodeId,
-        /// Its last incarnation.
-        incarnation: Incarnation,
-    },
-    /// Some other member has heard a member, and helpers pass that back.
-    RelayedVouch(RelayedVouch),
-    /// The sender asks about members that are not present.
-    Lookup(Lookup),
-}
 
 /// A question about members that are not present.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]

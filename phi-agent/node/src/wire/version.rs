@@ -1,12 +1,12 @@
 //! The versions of the format, and how two agents find the one that they use with each other.
 //!
 //! While `db1` runs a new release and `db2` still runs the last one, both must write what the other
-//! can read. So each [`Cookie`](super::Cookie) in their handshake names the versions that its author
-//! speaks, and the two use the newest one that both do.
+//! can read. So each [`Cookie`](super::Cookie) in their handshake names the versions that its
+//! author speaks, and the two use the newest one that both do.
 
 use bincode::{Decode, Encode};
 
-use super::message::Refusal;
+use super::refusal::Refusal;
 
 /// A version of the bodies of datagrams. The header and the encryption are the same in all.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Encode, Decode)]

@@ -24,7 +24,7 @@ use super::{isolation, verdict};
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::{Context, Timer};
-use crate::proto::membership::absence::lookup;
+use crate::proto::membership::admission::lookup;
 use crate::proto::membership::claims::{first_hand, refute, verify};
 use crate::proto::membership::{Membership, claims, majority};
 use crate::proto::send::{Limit, Transport, messages};

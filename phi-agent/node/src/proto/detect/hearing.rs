@@ -22,7 +22,7 @@ use crate::proto::diagnose::cause;
 use crate::proto::io::Standing;
 use crate::proto::membership::claims::{refute, verify};
 use crate::proto::membership::{Membership, claims, majority};
-use crate::proto::send::greeting::join;
+use crate::proto::send::bookkeeping::join;
 use crate::proto::send::repair::sync;
 use crate::proto::send::{Limit, Transport, messages};
 use crate::proto::state::{Liveness, State};

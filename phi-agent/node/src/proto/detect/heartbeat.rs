@@ -12,7 +12,7 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 use crate::proto::context::{Context, Timer};
-use crate::proto::membership::absence::lookup;
+use crate::proto::membership::admission::lookup;
 use crate::proto::membership::{Membership, majority};
 use crate::proto::send::{Transport, messages};
 use crate::proto::table::{Table, digest};

@@ -5,8 +5,9 @@
 
 use crate::proto::detect::{Relays, accuse, relayed_vouch};
 use crate::proto::diagnose::cause;
-use crate::proto::membership::absence::{forget, lookup};
 use crate::proto::membership::admission::learn;
+use crate::proto::membership::admission::lookup;
+use crate::proto::membership::departures::forget;
 use crate::proto::membership::{Membership, claims};
 use crate::proto::send::Transport;
 use crate::proto::state::State;

@@ -11,12 +11,13 @@ use phi_core::Timestamp;
 use super::Node;
 use crate::proto::context::Timer;
 use crate::proto::detect::{duties, heartbeat, isolation, judge, probe, stalls, verdict};
-use crate::proto::membership::absence::{forget, leave, lookup, memory, search};
 use crate::proto::membership::admission::learn;
+use crate::proto::membership::admission::lookup;
 use crate::proto::membership::claims::verify;
+use crate::proto::membership::departures::{forget, leave, memory, search};
 use crate::proto::membership::majority;
+use crate::proto::send::broadcast;
 use crate::proto::send::greeting::hello;
-use crate::proto::send::news::broadcast;
 use crate::proto::send::repair::sync;
 use crate::proto::session::sealing;
 

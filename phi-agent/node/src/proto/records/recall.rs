@@ -20,7 +20,7 @@ use phi_core::Timestamp;
 use super::Records;
 use super::store::Record;
 use crate::ident::{Incarnation, NodeId};
-use crate::proto::membership::absence::forget::Runner;
+use crate::proto::membership::departures::forget::Runner;
 use crate::proto::membership::{Inventories, Inventory, Membership};
 use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};

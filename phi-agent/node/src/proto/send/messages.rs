@@ -8,7 +8,7 @@
 
 use phi_core::Timestamp;
 
-use super::repair::budget::Budget;
+use super::bookkeeping::budget::Budget;
 use super::transport::Transport;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::absent::Absent;

@@ -8,23 +8,25 @@
 //! | module | what it does |
 //! |---|---|
 //! | [`greeting`] | says hello to seeds and to reported members, until a handshake follows |
-//! | [`news`] | spreads rumors, such as a verdict |
 //! | [`repair`] | compares tables and fetches what gossip has missed, within one budget |
-//! | [`relaying`] | finds members that can reach another one, when this node cannot |
+//! | [`broadcast`] | spreads rumors, such as the verdict that a member is down |
+//! | [`helpers`] | finds members that can reach another one, when this node cannot |
+//! | [`bookkeeping`] | remembers addresses, rumors, requests and budgets for all these |
 //! | [`messages`] | builds one message for one member, and sends it at once |
 //! | [`limit`] | keeps a node from repeating a message to one member too often |
 //! | [`transport`] | holds the state of all these |
 
+pub(crate) mod bookkeeping;
+pub(crate) mod broadcast;
 pub(crate) mod greeting;
+pub(crate) mod helpers;
 mod limit;
 pub(crate) mod messages;
-pub(crate) mod news;
-pub(crate) mod relaying;
 pub(crate) mod repair;
 mod transport;
 
-pub(crate) use greeting::contacts::{BACKOFF_MAX, Purpose};
-pub use greeting::keys::UnknownKey;
+pub(crate) use bookkeeping::contacts::{BACKOFF_MAX, Purpose};
+pub use bookkeeping::keys::UnknownKey;
 pub(crate) use limit::Limit;
 pub(crate) use transport::Transport;
 

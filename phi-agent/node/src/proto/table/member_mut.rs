@@ -11,9 +11,8 @@ use phi_core::Timestamp;
 
 use super::claim::UnconfirmedClaim;
 use super::contest::Holder;
-use super::member::Member;
+use super::member::{Evidence, Member};
 use super::seals::Seals;
-use super::trust::Evidence;
 use super::votes::Votes;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::state::State;

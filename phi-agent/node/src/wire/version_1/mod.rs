@@ -21,10 +21,10 @@ use bincode::{Decode, Encode};
 
 use super::body::{self, DecodeBodyError, EncodeBodyError};
 use super::bounded::List;
-use super::codec::{Body, Encoded};
 use super::message::{
     Ack, Address, Digest, Gossip, Heartbeat, Introduction, Kind, Message, Page, Probe, Welcome,
 };
+use super::payload::{Body, Encoded};
 use super::presence::{PRESENCES_MAX, Presence};
 use super::record::Packet;
 use super::report::Query;
@@ -231,7 +231,5 @@ fn value_after<T: Decode<()>>(tag: &[u8], padding: &Padding) -> Option<T> {
     body::decode(rest.get(..usize::from(*length))?).ok()
 }
 
-#[cfg(all(test, feature = "sim"))]
-mod mixed_tests;
 #[cfg(test)]
 mod tests;

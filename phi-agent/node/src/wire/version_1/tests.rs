@@ -5,7 +5,7 @@ use std::time::Duration;
 use super::*;
 use crate::wire::{
     AddressNote, Datagram, Envelope, Lookup, RelayedVouch, Rumor, Rumors, SentAt, SharedProof,
-    Span, WireState, codec, member,
+    Span, WireState, member,
 };
 
 const FIRST: Incarnation = Incarnation::of_start(1);
@@ -18,9 +18,9 @@ fn unhex(line: &str) -> Vec<u8> {
 /// Asserts that `message` has this kind and a body that starts with these bytes, and comes back.
 #[track_caller]
 fn assert_travels_as(message: &Message, code: u8, start: &[u8]) {
-    let encoded = codec::encode(message, VERSION).unwrap();
+    let encoded = encode(message, VERSION).unwrap().unwrap();
     assert_eq!((encoded.code, encoded.bytes.get(..start.len())), (code, Some(start)));
-    let Ok(Body::Message(decoded)) = codec::decode(code, &encoded.bytes) else { panic!() };
+    let Ok(Body::Message(decoded)) = decode(code, &encoded.bytes) else { panic!() };
     assert_eq!(decoded, *message);
 }
 
@@ -36,7 +36,7 @@ fn datagrams_of_b7207db_encode_to_the_same_bytes() {
     let (mut messages, mut offers) = (0, 0);
     for bytes in released.lines().map(unhex) {
         let envelope = Envelope::parse(&bytes).unwrap();
-        if let Body::Records(packet) = codec::decode(envelope.code, envelope.body).unwrap() {
+        if let Ok(Body::Records(packet)) = decode(envelope.code, envelope.body) {
             offers += usize::from(packet.asks);
             continue;
         }

@@ -8,6 +8,7 @@ mod findings;
 mod runs;
 mod safeguards;
 mod verdicts;
+mod versions;
 
 /// Returns whether sweeps run all their seeds, as in `.ci/full safeguards`.
 fn is_full() -> bool {

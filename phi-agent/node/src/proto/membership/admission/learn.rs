@@ -18,18 +18,19 @@
 
 use std::net::SocketAddr;
 
-use super::inquiry::{Inquiry, Origin};
-use super::single_source;
-use super::sources::{Agreement, Support};
 use crate::ident::NodeId;
 use crate::proto::absent::Absent;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Timer;
-use crate::proto::membership::absence::lookup;
+use crate::proto::membership::admission::lookup;
+use crate::proto::membership::bookkeeping::inquiry::{Inquiry, Origin};
+use crate::proto::membership::bookkeeping::sources::{Agreement, Support};
 use crate::proto::membership::claims::{first_hand, refute};
 use crate::proto::membership::commit::Membership;
+use crate::proto::membership::single_source;
 use crate::proto::membership::{absence, claims};
-use crate::proto::send::greeting::{hello, join};
+use crate::proto::send::bookkeeping::join;
+use crate::proto::send::greeting::hello;
 use crate::proto::send::repair::sync;
 use crate::proto::send::{Limit, Purpose, Transport, messages};
 use crate::proto::state::{Liveness, State, is_far_ahead};

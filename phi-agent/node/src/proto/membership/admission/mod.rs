@@ -4,11 +4,7 @@
 //! majority away from the real ones. So a new `db7` must answer `web1` itself, or two members must
 //! report it.
 //!
-//! - [`learn`] applies that rule to each report, and [`sources`] remembers who has reported whom.
-//! - [`single_source`] has the exception for members that only one other member reaches.
-//! - [`inquiry`] lets an unknown member answer before this node adopts a verdict about it.
+//! [`learn`] applies that rule to each report. [`lookup`] asks others about absent members.
 
-pub(super) mod inquiry;
 pub(crate) mod learn;
-pub(super) mod single_source;
-pub(super) mod sources;
+pub(crate) mod lookup;

@@ -12,8 +12,8 @@ pub(crate) mod first_hand;
 pub(crate) mod refute;
 pub(crate) mod verify;
 
-use super::admission::single_source;
 use super::commit::Membership;
+use super::single_source;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;

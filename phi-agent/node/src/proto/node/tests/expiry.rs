@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use crate::ident::NodeId;
 use crate::proto::io::InternalInput;
-use crate::proto::membership::absence::forget::EXPIRED_MAX;
+use crate::proto::membership::departures::forget::EXPIRED_MAX;
 use crate::proto::test_network::{Net, addr, config, id};
 use crate::proto::{Change, Config, Input, Liveness, Safeguards};
 use crate::seal::Ring;

@@ -269,7 +269,7 @@ fn a_minority_that_resumes_counts_no_old_answer() {
 /// Method: a partition begins just before the verdict, and the time of the member is over at once.
 #[test]
 fn a_down_member_expires_only_with_a_proof_that_is_newer_than_its_verdict() {
-    use crate::proto::membership::absence::forget;
+    use crate::proto::membership::departures::forget;
 
     for has_newer_proof in [true, false] {
         let mut net = Net::agents(5);

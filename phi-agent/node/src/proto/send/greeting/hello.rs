@@ -5,15 +5,17 @@
 //! reported addresses are too many for that, so they wait in a queue until there is room in the
 //! budget for *repair*, which limits all traffic for catching up with other members.
 //!
-//! [`contacts`](super::contacts) decides how often each address is tried.
+//! [`contacts`](crate::proto::send::bookkeeping::contacts) decides how often each address is tried.
 
 use std::net::SocketAddr;
 
-use super::contacts::{BACKOFF_FIRST, BACKOFF_LOSSY, BACKOFF_MAX, Purpose};
 use super::storm;
 use crate::proto::context::Timer;
 use crate::proto::io::{InternalOutput, Output, SEEDS_MAX, SeedState};
-use crate::proto::send::repair::budget::Request;
+use crate::proto::send::bookkeeping::budget::Request;
+use crate::proto::send::bookkeeping::contacts::{
+    BACKOFF_FIRST, BACKOFF_LOSSY, BACKOFF_MAX, Purpose,
+};
 use crate::proto::send::transport::Transport;
 use crate::proto::state::Liveness;
 use crate::proto::table::Table;

@@ -20,9 +20,9 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::contacts::Purpose;
-use super::join;
 use crate::ident::Name;
+use crate::proto::send::bookkeeping::contacts::Purpose;
+use crate::proto::send::bookkeeping::join;
 use crate::proto::send::messages;
 use crate::proto::send::transport::Transport;
 use crate::proto::stats::DropReason;

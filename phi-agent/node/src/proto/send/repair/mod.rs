@@ -1,20 +1,13 @@
 //! Repairs what gossip has missed. If `web1` was cut off while `db7` joined, no rumor will tell it.
-//! But the hash of its table of members differs from its neighbours', so it pulls the parts that
-//! differ.
+//! But the hash of its table differs from its neighbours', so it pulls the parts that differ.
 //!
-//! - [`sync`] notices the difference, and [`pulls`] schedules the requests.
-//! - [`pages`] answers them, and [`transfers`] continues answers that are too long for one burst.
-//! - [`records`] sends what members say about themselves, such as their services.
-//! - [`budget`] limits all of that together, and also the *hellos*, which begin handshakes.
-//!
-//! This file starts the pulls and hellos that are waiting, as far as the budget allows.
+//! [`sync`] notices the difference, and [`pages`] answers a pull. [`records`] sends what members
+//! say about themselves, such as their services. This file starts the pulls and hellos that are
+//! waiting, as far as their common budget allows.
 
-pub(super) mod budget;
 pub(crate) mod pages;
-pub(super) mod pulls;
 pub(crate) mod records;
 pub(crate) mod sync;
-pub(super) mod transfers;
 
 use phi_core::Timestamp;
 

@@ -18,9 +18,9 @@
 //! next pull. Members that have left do not count for the majority, so however many there are, they
 //! delay no join.
 
-use super::transfers::{Section, Transfer, Wanted};
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
+use crate::proto::send::bookkeeping::transfers::{Section, Transfer, Wanted};
 use crate::proto::send::messages;
 use crate::proto::send::messages::LIST_BYTES;
 use crate::proto::send::transport::Transport;

@@ -2,13 +2,13 @@
 //!
 //! When `lb1` starts in a large cluster, it needs the record of each member, just when it also
 //! needs handshakes and tables. So *pulls*, or requests, of records and their answers share one
-//! [budget](super::budget) with that other traffic for catching up. They cannot use its reserve for
-//! the first datagram of a table of members.
+//! [budget](crate::proto::send::bookkeeping::budget) with that other traffic for catching up. They
+//! cannot use its reserve for the first datagram of a table of members.
 //!
 //! The `records` layer decides what to send. This file only sends it, and asks the budget.
 
-use super::budget::Request;
 use crate::ident::NodeId;
+use crate::proto::send::bookkeeping::budget::Request;
 use crate::proto::send::limit::Limit;
 use crate::proto::send::messages;
 use crate::proto::send::transport::Transport;

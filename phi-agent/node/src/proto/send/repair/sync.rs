@@ -11,11 +11,11 @@
 //!  web2 ── page, page, … ────▶ web1    what is in the parts that differ
 //! ```
 
-use super::budget::Request;
 use super::pages;
-use super::transfers::Wanted;
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
+use crate::proto::send::bookkeeping::budget::Request;
+use crate::proto::send::bookkeeping::transfers::Wanted;
 use crate::proto::send::limit::Limit;
 use crate::proto::send::messages;
 use crate::proto::send::transport::Transport;

@@ -325,7 +325,8 @@ impl<'a> Look<'a> {
             })
     }
 
-    /// Returns whether `server` may be listed because fewer than half would remain without its like.
+    /// Returns whether `server` may be listed because fewer than half would remain without its
+    /// like.
     fn is_kept(&self, server: Server<'_>) -> bool {
         let ledger = self.ledger;
         let is_in_doubt = |Server { own, host, .. }: Server<'_>| {
@@ -333,7 +334,8 @@ impl<'a> Look<'a> {
                 (Power::Hung, _) => true,
                 // Until the witnesses have waited, it may be a blip of the network.
                 (Power::Off, Some(since)) => host.has_ended() && ledger.since(since) < OUT_WITHIN,
-                // The witnesses need a moment to find the closed port of a host that has just booted.
+                // The witnesses need a moment to find the closed port of a host that has just
+                // booted.
                 (Power::On, Some(_)) if host.has_ended() => {
                     ledger.since(changed_at(host)) < 2 * FIRST_CHECK
                 }

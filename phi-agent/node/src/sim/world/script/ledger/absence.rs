@@ -68,7 +68,8 @@ impl Absence {
         }
     }
 
-    /// Lets time pass in which no majority can let it expire. If it `is_dark`, no agent runs at all.
+    /// Lets time pass in which no majority can let it expire. If it `is_dark`, no agent runs at
+    /// all.
     pub(super) fn stop_ageing(&mut self, passed: Duration, is_dark: bool, now: Timestamp) {
         // One that was due has been forgotten, and must not count again.
         if is_dark && self.counts_until + passed > now {

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use super::{Absence, Dated, JobFacts, ServerFacts};
+use super::{Absence, Agent, Dated, JobFacts, Power, ServerFacts};
 use crate::ident::{Name, NodeId};
 use crate::proto::Leave;
 use crate::sim::place::{HostId, Hosts};
@@ -50,32 +50,6 @@ pub(crate) struct HostFacts {
     /// Its servers, by their numbers.
     pub(crate) servers: Vec<ServerFacts>,
     pub(crate) jobs: Vec<JobFacts>,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Power {
-    On,
-    Hung,
-    Off,
-}
-
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Agent {
-    /// It has never run in this cluster.
-    Spare,
-    /// It is new, and none of its seeds runs.
-    Joining,
-    Runs,
-    /// It has announced its return.
-    Stopped,
-    /// It has crashed, and the other members can tell.
-    Crashed,
-    /// It hangs, its host has lost power, or it has crashed on a host that drops ICMP.
-    Silent,
-    /// It was silent, and then a watchdog killed it.
-    Killed,
-    Left,
-    Forgotten,
 }
 
 /// The last cut between a host and others.

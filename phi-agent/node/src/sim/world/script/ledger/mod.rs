@@ -6,6 +6,7 @@ mod absence;
 mod host;
 mod job;
 mod server;
+mod states;
 
 use std::ops::Index;
 use std::time::Duration;
@@ -23,9 +24,10 @@ use crate::ident::{Name, NodeId};
 use crate::proto::Leave;
 use crate::sim::scenario::{Bounds, Scenario};
 pub(super) use absence::{Absence, Knowledge};
-pub(super) use host::{Agent, HostFacts, Power};
+pub(super) use host::HostFacts;
 pub(super) use job::JobFacts;
 pub(super) use server::{Life, ServerFacts};
+pub(super) use states::{Agent, Power};
 
 /// An agent that has run for so long has learnt what the others know.
 const HANDOVER: Duration = Duration::from_secs(3);

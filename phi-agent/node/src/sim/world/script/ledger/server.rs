@@ -95,7 +95,8 @@ impl ServerFacts {
         }
     }
 
-    /// Lets time pass, in which its agent `ran_for` so long. If the host `is_out`, no list needs it.
+    /// Lets time pass, in which its agent `ran_for` so long. If the host `is_out`, no list needs
+    /// it.
     pub(super) fn advance(&mut self, ran_for: Duration, is_out: bool, now: Timestamp) {
         self.sick_for = self.sick_for.map(|time| time + ran_for);
         if self.reported_for > Duration::from_mins(1) {

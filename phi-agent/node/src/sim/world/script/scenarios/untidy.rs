@@ -75,7 +75,8 @@ fn draw_spared(site: &mut Site, hosts: &[usize]) -> Vec<usize> {
     hosts.iter().copied().filter(|host| site.ledger[*host].runs()).take(count).collect()
 }
 
-/// Terminates hosts, or only their agents. A stranger may get the address before or after the expiry.
+/// Terminates hosts, or only their agents. A stranger may get the address before or after the
+/// expiry.
 fn let_hosts_expire(site: &mut Site, hosts: &[usize]) {
     let mut late_strangers = Vec::new();
     for host in draw_spared(site, hosts) {

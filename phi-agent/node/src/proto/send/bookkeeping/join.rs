@@ -26,7 +26,7 @@ use phi_core::Timestamp;
 use super::addresses;
 use crate::ident::NodeId;
 use crate::proto::context::Context;
-use crate::proto::send::repair::pulls;
+use crate::proto::send::bookkeeping::pulls;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 
@@ -233,7 +233,7 @@ impl Join {
 }
 
 /// Returns until when this node assumes that the whole fleet is starting.
-pub(super) fn storm_end(table: &Table, cx: &Context) -> Timestamp {
+pub(crate) fn storm_end(table: &Table, cx: &Context) -> Timestamp {
     let members = u32::try_from(table.len()).unwrap_or(u32::MAX);
     let length = STORM_PER_MEMBER.saturating_mul(members);
     cx.started() + length.min(timing::JOIN_STORM_MAX.of(cx.me.interval()))

@@ -39,7 +39,7 @@ const UNANSWERED_HELLOS_MAX: u32 = 10;
 
 /// The longest wait between two hellos to an address that has answered, but has not finished the
 /// handshake. An agent runs there, so the link is probably lossy.
-pub(super) const BACKOFF_LOSSY: Duration = Duration::from_secs(1);
+pub(crate) const BACKOFF_LOSSY: Duration = Duration::from_secs(1);
 
 /// How often an unfinished handshake is retried at the pace of [`BACKOFF_LOSSY`]. It takes many
 /// tries, because with 40 % loss, only one handshake in eight is completed.
@@ -264,7 +264,7 @@ impl Contacts {
     }
 
     /// Returns whether the handshake at this address is unfinished, and has retries left.
-    pub(super) fn is_retrying(&self, addr: SocketAddr) -> bool {
+    pub(crate) fn is_retrying(&self, addr: SocketAddr) -> bool {
         self.by_addr.get(&addr).is_some_and(Contact::is_retrying)
     }
 

@@ -45,7 +45,7 @@ impl Answers {
     }
 
     /// Returns what the seed does, if that has changed since the last call.
-    pub(super) fn take_change(&mut self, is_member: bool) -> Option<SeedState> {
+    pub(crate) fn take_change(&mut self, is_member: bool) -> Option<SeedState> {
         let refused = self.last == Some(SeedState::Refuses);
         let silent = if refused { HELLOS_UNTIL_SILENT_AFTER_REFUSAL } else { HELLOS_UNTIL_SILENT };
         // The last hello can still be answered.

@@ -4,6 +4,8 @@
 //! life, the keys and the accusations, so that all of it goes when `db1` is removed. When the state
 //! of `db1` changes, [`Member::enter`] resets the parts that held only for the old state.
 
+mod trust;
+
 use std::net::SocketAddr;
 use std::time::Duration;
 
@@ -15,13 +17,14 @@ use super::history::{Age, AgeSource, History, SinceVerdict};
 use super::path::Path;
 use super::seals::Seals;
 use super::transition::{Origin, Transition};
-use super::trust::{Evidence, Trust};
 use crate::ident::{Name, NodeId, SessionId};
 use crate::proto::absent::Absent;
 use crate::proto::leave_token::has_valid_leave_token;
 use crate::proto::state::{Liveness, State};
 use crate::proto::watch::Watch;
 use crate::wire::{Cause, Interval, Labels, Presence, WireState};
+pub(crate) use trust::Evidence;
+use trust::Trust;
 
 /// Another member of the cluster, as this node sees it.
 #[derive(Clone, Debug)]

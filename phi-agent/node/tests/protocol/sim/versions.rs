@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use crate::sim::{Scenario, run};
+use phi_node::internal::sim::{Scenario, run};
 
 /// Asserts that no checker finds something that it does not find with one version as well.
 fn assert_no_worse_when_mixed(scenario: &Scenario, seeds: std::ops::Range<u64>) {
@@ -28,6 +28,6 @@ fn members_of_both_versions_survive_random_faults() {
 fn long_members_of_both_versions_survive_each_kind_of_trouble() {
     assert_no_worse_when_mixed(&Scenario::mixed(12, Duration::from_mins(5)), 0..10);
     for name in ["alarms", "deploys", "graphs", "handover", "partitions", "routing", "services"] {
-        assert_no_worse_when_mixed(&Scenario::named(name).unwrap(), 0..2);
+        assert_no_worse_when_mixed(&Scenario::named(name).expect("shipped"), 0..2);
     }
 }

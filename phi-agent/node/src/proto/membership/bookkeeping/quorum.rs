@@ -24,7 +24,7 @@ enum QuorumState {
 }
 
 impl Quorum {
-    pub(super) fn is_counted(&self) -> bool {
+    pub(crate) fn is_counted(&self) -> bool {
         self.state != QuorumState::Uncounted
     }
 

@@ -15,7 +15,7 @@
 
 mod arrivals;
 mod line;
-pub(super) mod poll;
+pub(crate) mod poll;
 pub(crate) mod proof;
 mod spares;
 
@@ -32,14 +32,14 @@ use spares::Spares;
 /// The answers that this node has, and its questions.
 #[derive(Debug, Default)]
 pub(crate) struct Tally {
-    pub(super) proofs: Proofs,
-    pub(super) arrivals: Arrivals,
-    pub(super) poll: Poll,
-    pub(super) spares: Spares,
+    pub(crate) proofs: Proofs,
+    pub(crate) arrivals: Arrivals,
+    pub(crate) poll: Poll,
+    pub(crate) spares: Spares,
     /// How often the neighbours answer, as of the last beat. It is at least this node's interval.
-    pub(super) echo_interval: Option<Interval>,
+    pub(crate) echo_interval: Option<Interval>,
     /// Whether the table listed a majority at the last count.
-    pub(super) was_listed: bool,
+    pub(crate) was_listed: bool,
 }
 
 impl Tally {
@@ -65,7 +65,7 @@ impl Tally {
     }
 
     /// Starts again without any answer.
-    pub(super) fn void(&mut self, now: Timestamp) {
+    pub(crate) fn void(&mut self, now: Timestamp) {
         self.proofs.void_before(now);
         self.poll.restart();
     }

@@ -9,12 +9,13 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use super::search;
-use super::{CurrentCluster, Restored, Setup, TOMBSTONES_KEPT};
 use crate::ident::NodeId;
 use crate::proto::absent;
 use crate::proto::config::MembersMax;
 use crate::proto::context::Context;
 use crate::proto::io::{InternalOutput, Memory, Output, REMEMBERED_MAX, Standing};
+use crate::proto::membership::absence;
+use crate::proto::membership::absence::{CurrentCluster, Restored, Setup, TOMBSTONES_KEPT};
 use crate::proto::membership::admission::learn;
 use crate::proto::membership::commit::Membership;
 use crate::proto::send::greeting::hello;
@@ -191,7 +192,7 @@ pub(crate) fn admit_missing(members: &mut Membership, net: &mut Transport) {
     let missing = members.expected.take_missing(wait, &alive, net.cx.now);
     let up_for = net.cx.since(net.cx.started());
     for member in missing {
-        let member = super::as_missing(member, up_for);
+        let member = absence::as_missing(member, up_for);
         let is_taken = members.owner(member.session).is_some() || member.id == net.cx.me.id();
         // In a full table, members that are present take precedence.
         if !is_taken && let Err(reason) = members.admit(&member, member.addr, None, net) {

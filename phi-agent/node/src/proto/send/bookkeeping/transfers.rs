@@ -20,18 +20,18 @@ pub(crate) struct Transfers(VecDeque<Transfer>);
 
 /// What is left of one section of an answer.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Transfer {
+pub(crate) struct Transfer {
     pub(crate) to: NodeId,
     /// The process that has asked. The next one needs the section from its start.
     pub(crate) session: SessionId,
     pub(crate) wanted: Wanted,
-    pub(super) section: Section,
+    pub(crate) section: Section,
     /// The last member that was sent. They go in the order of their ids.
-    pub(super) cursor: Option<NodeId>,
+    pub(crate) cursor: Option<NodeId>,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Section {
+pub(crate) enum Section {
     /// The members that count: first those that are away or down, then those that are present.
     Counted,
     /// The members that have left.
@@ -40,14 +40,14 @@ pub(super) enum Section {
 
 /// The parts of the table that a pull asks for, for each kind of member.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Wanted {
+pub(crate) struct Wanted {
     /// The parts from which absent members, and those that have left, are wanted.
     pub(crate) gone: Parts,
     /// The parts from which present members are wanted.
     pub(crate) present: Parts,
     /// The parts whose hash is zero in the pull. They are kept apart from `gone`, because most
     /// parts are empty in a small cluster, and a pull must not draw a long history each time.
-    pub(super) zero: Parts,
+    pub(crate) zero: Parts,
 }
 
 impl Wanted {
@@ -79,7 +79,7 @@ impl Transfer {
 
 impl Transfers {
     /// Lets `transfer` wait for its next turn. Without room, the asker must pull again.
-    pub(super) fn push(&mut self, transfer: Transfer) {
+    pub(crate) fn push(&mut self, transfer: Transfer) {
         if self.0.len() < TRANSFERS_MAX {
             self.0.push_back(transfer);
         }
@@ -87,7 +87,7 @@ impl Transfers {
 
     /// Returns the transfer that answers a new pull. If an unfinished one for the same asker covers
     /// the wanted parts, the answer continues from its cursor.
-    pub(super) fn merge(&mut self, new: Transfer) -> Transfer {
+    pub(crate) fn merge(&mut self, new: Transfer) -> Transfer {
         let is_same = |old: &Transfer| old.session == new.session && old.section == new.section;
         let index = self.0.iter().position(is_same);
         match index.and_then(|index| self.0.remove(index)) {
@@ -100,7 +100,7 @@ impl Transfers {
     }
 
     /// Removes and returns all transfers. Those that a node needs in order to join come first.
-    pub(super) fn take(&mut self) -> Vec<Transfer> {
+    pub(crate) fn take(&mut self) -> Vec<Transfer> {
         let mut all = Vec::from(std::mem::take(&mut self.0));
         all.sort_by_key(|transfer| transfer.section == Section::Left);
         all

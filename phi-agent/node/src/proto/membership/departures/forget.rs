@@ -19,6 +19,7 @@ use super::leave;
 use crate::ident::{Incarnation, NodeId};
 use crate::proto::context::{Context, Timer};
 use crate::proto::io::{Change, ForgetError, Standing};
+use crate::proto::membership::absence;
 use crate::proto::membership::commit::Membership;
 use crate::proto::membership::{claims, majority};
 use crate::proto::send::Transport;
@@ -57,24 +58,24 @@ pub(crate) fn on_timer(id: NodeId, runner: Runner, members: &mut Membership, net
     let is_ordered = members.tombstone(id) >= Some(member.state.incarnation);
     if member.state.back_by.is_some_and(|back_by| net.cx.now >= back_by) {
         leave::on_return_due(id, members, net);
-    } else if is_ordered || net.cx.now >= super::due_at(member, members, &net.cx) {
+    } else if is_ordered || net.cx.now >= absence::due_at(member, members, &net.cx) {
         on_due(id, runner, members, net);
     } else {
-        super::schedule(member, members, &mut net.cx); // it has no heir any more
+        absence::schedule(member, members, &mut net.cx); // it has no heir any more
     }
 }
 
 /// Forgets `id`, whose time is over, or stops counting it, as soon as that is safe.
 pub(crate) fn on_due(id: NodeId, runner: Runner, members: &mut Membership, net: &mut Transport) {
     let Some(member) = members.get(id) else { return };
-    let may_stay = super::may_stay(member, members, &net.cx);
+    let may_stay = absence::may_stay(member, members, &net.cx);
     if may_stay && member.has_expired() {
         return;
     }
     let mut knowledge = members.knowledge(net);
     // The majority may have been lost since the last beat.
     knowledge.majority_for.take_if(|_| !majority::may_judge(members, &net.cx));
-    if !super::may_expire(member, members, knowledge, &net.cx) {
+    if !absence::may_expire(member, members, knowledge, &net.cx) {
         let back_by = member.state.back_by.unwrap_or(Timestamp::MAX);
         return net.cx.timers.set(Timer::Gone(id), back_by.min(net.cx.now + EXPIRY_RETRY_SPACING));
     }

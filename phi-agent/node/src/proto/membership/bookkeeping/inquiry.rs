@@ -35,15 +35,15 @@ pub(crate) struct Inquiry {
 pub(crate) struct Origin {
     pub(crate) source: NodeId,
     /// Whether the reported address may work only from the source, like that of a container.
-    pub(super) may_have_private_addr: bool,
+    pub(crate) may_have_private_addr: bool,
 }
 
 impl Inquiries {
-    pub(super) fn has_room(&self) -> bool {
+    pub(crate) fn has_room(&self) -> bool {
         self.by_subject.len() < INQUIRIES_MAX
     }
 
-    pub(super) fn get_mut(&mut self, id: NodeId) -> Option<&mut Inquiry> {
+    pub(crate) fn get_mut(&mut self, id: NodeId) -> Option<&mut Inquiry> {
         self.by_subject.get_mut(&id)
     }
 
@@ -51,7 +51,7 @@ impl Inquiries {
         self.by_subject.keys().copied()
     }
 
-    pub(super) fn begin(&mut self, presence: &Presence, origin: Origin, now: Timestamp) {
+    pub(crate) fn begin(&mut self, presence: &Presence, origin: Origin, now: Timestamp) {
         debug_assert!(self.has_room());
         let inquiry = Inquiry { presence: presence.clone(), origin, began: now };
         self.by_subject.insert(presence.id, inquiry);

@@ -29,7 +29,7 @@
 //!
 //! The rules read the flags only through the methods of [`Member`] below.
 
-use super::member::Member;
+use super::Member;
 
 /// What this node has learned about a member or its address.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -98,7 +98,7 @@ impl Trust {
 
 impl Evidence {
     /// Returns what it means that a member is admitted with or without the mark.
-    pub(super) const fn of_report(is_marked: bool) -> Self {
+    pub(crate) const fn of_report(is_marked: bool) -> Self {
         if is_marked { Self::MarkedReport } else { Self::UnmarkedReport }
     }
 }
@@ -139,7 +139,7 @@ impl Member {
 
     /// Returns whether a report of it carries the mark. The disk gets the mark too, or it would
     /// count as a second source after a restart.
-    pub(super) const fn is_reported_with_mark(&self) -> bool {
+    pub(crate) const fn is_reported_with_mark(&self) -> bool {
         self.trust.is_marked || self.trust.may_be_private
     }
 }

@@ -13,10 +13,11 @@
 //! forgotten, are the evidence in these answers, so joining nodes inherit them: all members that
 //! have seen a departure may be replaced later.
 
-use super::TOMBSTONES_KEPT;
 use crate::ident::NodeId;
 use crate::proto::config::Safeguard;
 use crate::proto::context::Context;
+use crate::proto::membership::absence;
+use crate::proto::membership::absence::TOMBSTONES_KEPT;
 use crate::proto::membership::commit::{Headcount, Membership};
 use crate::proto::send::repair::sync;
 use crate::proto::send::{Limit, Transport, messages};
@@ -32,7 +33,7 @@ const TOMBSTONES_IN_HANDSHAKE: usize = 32;
 /// Sends a lookup to a random member: in each beat while this node is catching up, and rarely
 /// afterwards.
 pub(crate) fn on_beat(members: &mut Membership, net: &mut Transport) {
-    let is_settled = super::is_settled(members.knowledge(net), &net.cx);
+    let is_settled = absence::is_settled(members.knowledge(net), &net.cx);
     // A lost majority can last for days. Once the answers change nothing, there is no hurry.
     let is_changing = track_counts(members, &net.cx);
     let is_catching_up = !is_settled && is_changing;

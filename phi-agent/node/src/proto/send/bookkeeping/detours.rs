@@ -60,7 +60,7 @@ impl Detours {
     ///
     /// A random draw would need many seconds to find one hub among 1,000 members. But the hub
     /// probes this node before it believes the others' verdict about it, and so shows itself.
-    pub(super) fn likely_hub(&self, table: &Table, now: Timestamp) -> Option<NodeId> {
+    pub(crate) fn likely_hub(&self, table: &Table, now: Timestamp) -> Option<NodeId> {
         let hears_neighbour = table.neighbours().filter_map(Member::active_watch).any(|watch| {
             let silence_max = timing::ISOLATED_SILENCE.of(watch.interval.get());
             watch.signs.life().is_some_and(|last| now <= last + silence_max)

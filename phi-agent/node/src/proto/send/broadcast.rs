@@ -10,11 +10,11 @@
 //!
 //! New members are announced in batches, and only if the others would not learn of them anyway.
 
-use super::gossip::News;
+use super::bookkeeping::gossip::News;
 use crate::ident::NodeId;
 use crate::proto::context::Timer;
-use crate::proto::send::greeting::addresses;
-use crate::proto::send::greeting::join;
+use crate::proto::send::bookkeeping::addresses;
+use crate::proto::send::bookkeeping::join;
 use crate::proto::send::messages;
 use crate::proto::send::messages::LIST_BYTES;
 use crate::proto::send::transport::Transport;
