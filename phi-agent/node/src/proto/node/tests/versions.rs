@@ -1,4 +1,4 @@
-//! Goal: members find a version of the format that both speak, or say that there is none.
+//! Goal: two members agree on a version of the format. If they cannot, they report the mismatch.
 
 use std::time::Duration;
 

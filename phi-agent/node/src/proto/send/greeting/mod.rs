@@ -2,7 +2,7 @@
 //!
 //! When `web3` starts, it knows only the address of its seed `web1`. From `web1` it learns the
 //! addresses of all other members, and must contact each. Some of those are dead, and a liar may
-//! have invented others, so only seeds are tried for ever.
+//! have invented others, so this node retries only its seeds without a time limit.
 //!
 //! [`hello`] sends the hellos, and [`storm`] relieves a seed when a whole fleet starts at once.
 

@@ -239,7 +239,7 @@ impl Poll {
         let may_ask_more = position.is_some() || goal == Goal::Headcount || is_awaited;
         let usual =
             net.cx.limit(if may_ask_more { QUESTIONS_PER_BEAT_RAISED } else { QUESTIONS_PER_BEAT });
-        // A program's request is held for only a few beats, whatever the size of the cluster.
+        // A client waits for only a few beats, even in a large cluster.
         self.budget =
             if is_awaited { usual.max(terms.wanted() + QUESTIONS_PER_BEAT.usual) } else { usual };
     }
