@@ -5,24 +5,28 @@
 //! asks the known process, the *holder*. If that answers, the new one is a clone and is refused. If
 //! it does not, the new process replaces it.
 //!
-//! No timer is needed: each repeated Join moves the contest on.
+//! This check is a *contest*. It needs no timer, because the new process repeats its request, the
+//! *Join*, and each Join moves the contest on.
 
 use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// How long the holder has to answer, at least. Joining nodes ask again after 0.2 s and 0.6 s, so
-/// the third Join gets the decision.
+/// How long the holder has to answer, at least. With less time, a clone could replace a holder that
+/// is only slow. With more, a restored host would wait longer to join. Joining nodes ask again
+/// after 0.2 s and 0.6 s, so the third Join gets the decision.
 const HOLDER_ANSWER_WAIT: Duration = Duration::from_millis(500);
 
-/// How often the holder is asked, because one message may be lost.
+/// How often the holder is asked. If it were asked only once, one lost datagram would let a clone
+/// replace it.
 const QUESTIONS_TO_HOLDER: u32 = 2;
 
-/// How long an answer shows that the holder runs. After that, the process may have ended.
+/// How long an answer shows that the holder runs. After that, the holder is asked again, or a
+/// process that has ended would keep its successor out forever.
 const ANSWER_COUNTS_FOR: Duration = Duration::from_secs(2);
 
-/// How long an answer still refuses one more Join. A joining node that has backed off asks only
-/// every 5 s, and would otherwise never be refused.
+/// The highest age at which an older answer still refuses one more Join. A clone that has backed
+/// off asks only every 5 s. It would otherwise find each answer too old, and never be refused.
 const ANSWER_COUNTS_ONCE_FOR: Duration = Duration::from_secs(7);
 
 /// A contest for the identity of one member.

@@ -12,7 +12,7 @@ use super::member::Member;
 use crate::ident::{Name, NodeId, SessionId};
 use crate::proto::state::Liveness;
 
-/// The number of states that a member can be in. `Left` is the last one.
+/// The length of the array that counts the members in each state. `Left` is the last state.
 const STATE_COUNT: usize = Liveness::Left as usize + 1;
 
 #[cfg(test)]

@@ -1,9 +1,10 @@
-//! Records how and when a member came into its state, and what its host has done since a verdict.
+//! Records since when a member is in its state, and what its host has done since it went down.
 //!
-//! `web3` joins, and learns that `db1` is down. It must show that, and in the end stop counting
-//! `db1`, by the age of this *verdict*, and not by the time at which it heard of it. That age can
-//! come from several members, and can be older than the clock of `web3`. The types here hold such
-//! an age and its origin.
+//! `web3` joins, and learns that `db1` was declared down two days ago. If `web3` dated this
+//! *verdict* by the time of the news, it would show a wrong age, and each restart would put off the
+//! day on which `db1` stops counting against the majority. So members pass the age on. It can come
+//! from several members, and can be older than the clock of `web3`. The types here hold such an age
+//! and its origin.
 
 use std::time::Duration;
 

@@ -1,9 +1,9 @@
-//! Remembers which members were forgotten.
+//! Remembers which members were *forgotten*: removed from the list of members.
 //!
 //! After `web1` has forgotten `db3`, late news or the table of another member would bring `db3`
 //! back. A *tombstone* is a note that blocks all reports up to the *incarnation*, or version of its
-//! state, in which `db3` was forgotten. A host that was off also needs it, as evidence that it may
-//! stop counting `db3`.
+//! state, in which `db3` was forgotten. A host that was off also needs it, as evidence that `db3`
+//! no longer counts against the majority.
 
 use std::collections::BTreeMap;
 
