@@ -1,8 +1,8 @@
-//! Asks other members what has become of the absent ones. This makes up for missed news.
+//! Asks other members about those that are away or down, in case this node has missed news of them.
 //!
-//! `web1` was off while `db3` was forgotten, and still counts it. Comparing the tables of members
-//! does not show that, because the hashes that are compared cover only members that are present. So
-//! `web1` asks a random member:
+//! `web1` was off while the cluster *forgot*, or removed, the dead `db3`. So `web1` still counts
+//! `db3` against its majority. Comparing the tables of members does not show that, because the
+//! hashes that are compared cover only members that are present. So `web1` asks a random member:
 //!
 //! ```text
 //! web1 ── "I count db1, db2 and db3" ───────────────▶ web2   pulls those that it does not know
@@ -26,8 +26,9 @@ use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 use crate::wire::{Lookup, Presence, RUMORS_MAX, Rumor, Rumors, fit_rumors};
 
-/// The newest tombstones, which are sent unasked after each handshake. Only a node that has at
-/// least so many can lack older ones, and asks for those.
+/// The newest tombstones, which are sent unasked after each handshake, in one datagram. Sending all
+/// of them to each member would multiply the traffic of a join. Only a node that has at least so
+/// many can lack older ones, and asks for those.
 const TOMBSTONES_IN_HANDSHAKE: usize = 32;
 
 /// Sends a lookup to a random member: in each beat while this node is catching up, and rarely

@@ -12,9 +12,9 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 use crate::wire::{Presence, Span};
 
-/// The most inquiries at a time. This node may contact only so many new addresses at a time. Each
-/// inquiry uses one, and the live members need those more. Further verdicts are adopted without an
-/// inquiry.
+/// The most inquiries at a time. A node limits how many new addresses it contacts, to protect its
+/// host's ARP table. Without this limit, a list with hundreds of dead members would use up those
+/// addresses, which the live members need more. Further verdicts are adopted without an inquiry.
 const INQUIRIES_MAX: usize = 64;
 
 /// The verdicts that wait for the answer to a hello.

@@ -1,9 +1,10 @@
 //! Remembers since when this node has held the majority without a break.
 //!
-//! `web1` may drop a dead `db3` only if its majority has lasted for a while, and it must emit an
-//! event when it gains or loses the majority. A single count shows neither, so this keeps the
-//! result of the last one. How many accusations make a member down is another matter, in
-//! `table::votes`.
+//! `web1` holds the *majority* while it reaches more than half of the members. It may drop a dead
+//! `db3` only if that has lasted for a while, because `db3` may be the first member that it misses
+//! in a partition. It must also emit an event when it gains or loses the majority. A single count
+//! of the members shows neither, so this keeps the result of the last one. How many accusations
+//! make a member down is another matter, in `table::votes`.
 
 use phi_core::Timestamp;
 

@@ -1,8 +1,9 @@
-//! Remembers the first report of each process, until a second source or a handshake confirms it.
+//! Remembers who has reported an unknown member, until a second report or a handshake confirms it.
 //!
 //! `web2` reports a `db7` that `web1` cannot reach. `web2` could have invented it, so `web1` only
-//! keeps the report here. If `web3` reports the same process, `db7` exists. The two need not agree
-//! on its address, because NAT may give `db7` another port for each of them.
+//! keeps the report here, with `web2` as its *source*. If `web3` reports the same process, `db7`
+//! exists. The two need not agree on its address, because NAT may give `db7` another port for each
+//! of them.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -20,7 +21,8 @@ use crate::wire::{Presence, Span, WireState};
 /// members cannot use more memory than that.
 const REPORTS_MAX: usize = MembersMax::MAX;
 
-/// How long a report waits for its second source. The largest table takes five minutes to send.
+/// How long a report waits for its second source, unless it is repeated. The largest table of
+/// members takes five minutes to send, so a shorter wait could end before the second report comes.
 const REPORT_KEPT_FOR: Duration = Duration::from_mins(10);
 
 /// The first source of each process.

@@ -1,4 +1,4 @@
-//! Checks the verdicts of other members before this node adopts them.
+//! Checks a *verdict*, the news that a member is down, before this node believes it.
 //!
 //! `lb1` hears by gossip that `db1` is down. If `lb1` simply believed that, one false verdict would
 //! spread to all members. So `lb1` asks `db1` itself, and adopts the verdict only if no answer

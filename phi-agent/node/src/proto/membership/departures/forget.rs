@@ -29,13 +29,16 @@ use crate::proto::table::{Sender, Urgency};
 use crate::proto::timing;
 use crate::wire::Rumor;
 
-/// The time until the next attempt to expire a member, if this node lacks the majority for it. No
-/// event reports that the conditions are fulfilled, so the timer must check them again.
+/// The time until the next attempt to expire a member. An attempt fails while this node has no
+/// lasting majority, because the member may only be behind a partition. No event reports that the
+/// conditions are fulfilled, so the timer must check them again.
 const EXPIRY_RETRY_SPACING: Duration = Duration::from_secs(5);
 
-/// The most members that stay listed after they have expired. There is a limit because each agent
-/// keeps the data that they have published. Beyond it, the member that has been down for longest is
-/// forgotten.
+/// The most members that stay listed after they have expired.
+///
+/// Each agent keeps the data that they have published, which would otherwise grow with each dead
+/// host. Beyond the limit, the member that has been down for longest is forgotten, which ends its
+/// alarms.
 pub const EXPIRED_MAX: usize = 16;
 
 /// What runs a member.

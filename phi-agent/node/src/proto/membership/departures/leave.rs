@@ -29,14 +29,17 @@ use crate::wire::{Cause, Leave, LeaveAck, Message, Rumor, WireState};
 
 /// The random members that are told in addition to the neighbours, which may be leaving too.
 const RANDOM_MEMBERS_TOLD: usize = 3;
-/// The members that are told in each round of a [`search()`] for one that confirms the stop. The
-/// limit keeps a node in a large cluster from contacting all members at once.
+/// If no member confirms the stop, a [`search()`] tells all others in turn, so many in each round.
+/// The limit keeps a node in a large cluster from contacting all members at once.
 const MEMBERS_PER_SEARCH_ROUND: usize = 16;
-/// For how long after a member's graceful stop this node hands that news over when it stops itself.
-/// The member that confirmed a stop may be the only one that knows of it.
+/// How recent the stop of another member must be for this node to pass it on when it stops itself.
+///
+/// `db2` may be the only member that knows of the planned stop of `db1`. If `db2` stopped without
+/// passing that on, the others would declare `db1` down. A longer time would repeat more news that
+/// the others already have.
 const RECENT_STOP_AGE_MAX: Duration = Duration::from_secs(30);
-/// The most stops that are handed over in that way. Without a limit, the traffic of a shutdown
-/// would grow with the square of the members.
+/// The most stops that are passed on in that way. Without a limit, the traffic of a shutdown would
+/// grow with the square of the members.
 const RECENT_STOPS_MAX: usize = 32;
 
 /// Begins to announce the leave, for good or for a restart.

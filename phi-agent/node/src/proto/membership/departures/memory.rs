@@ -26,15 +26,18 @@ use crate::proto::timing;
 use crate::wire::Presence;
 
 /// The members that are saved per *beat*, or heartbeat interval, on average. Each save writes the
-/// whole table, so a table of 1,000 members is saved at most in every eleventh beat.
+/// whole table, which would keep the disk busy in a large cluster that keeps changing. So a table
+/// of 1,000 members is saved at most in every eleventh beat.
 const MEMBERS_SAVED_PER_BEAT: u64 = 100;
 
-/// How often the age of a gone member is saved within `forget-after`, the time until it stops
-/// counting: about hourly by default. A power cut of all hosts loses the time since the last save.
+/// How often the age of a dead member is saved within `forget-after`, the time until it stops
+/// counting against the majority: about hourly by default. A power cut of all hosts loses the time
+/// since the last save, so fewer saves would delay that expiry more. More saves cost disk writes.
 const SAVES_PER_EXPIRY: u32 = 64;
 
-/// The shortest time between two saves if only services have changed. Without it, short tasks with
-/// ever new names on one host would keep the disks of all hosts busy.
+/// The shortest time between two saves if only the services of other hosts have changed, which are
+/// saved with the members. Without it, short tasks with ever new names on one host would keep the
+/// disks of all hosts busy.
 const SERVICES_SAVE_SPACING: Duration = Duration::from_secs(10);
 
 /// Uses what an earlier process of this node knew, and says hello where members were. `earlier` is

@@ -1,11 +1,11 @@
-//! Keeps contacting the members that an earlier process of this node has completed a handshake
-//! with.
+//! Keeps trying the saved addresses of other members after a restart, until they answer.
 //!
 //! After a power cut, `web1` and `web2` boot before their switch, and their *seed*, the host
 //! through which they are configured to join, stays dead. A saved address normally gets only a few
 //! *hellos*, or offers of a handshake, because a liar may have named it. So the two would have
 //! given up when the network comes back, and would never find each other. An address that a
-//! handshake has verified is therefore tried for as long as its member counts.
+//! handshake has verified before the restart is therefore tried for as long as its member counts
+//! against the majority.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;

@@ -1,11 +1,13 @@
-//! Remembers when the recent proofs of this node's majority have arrived.
+//! Remembers when this node got each recent proof that it reaches most members.
 //!
-//! A *proof* shows that more than half of the members have answered, and so are on the side of
-//! `web1` in any partition. `web1` calls the services of `db1` failed only if its verdict, that
-//! `db1` is down, still stands some time after a newer proof has arrived. If a partition has just
-//! healed, the *witnesses*, which have tried in vain to connect to the host of `db1`, need that
-//! time to withdraw their results. The date of a proof says only when its questions were sent, so
-//! the arrival is recorded here.
+//! `web1` lists `db1` as down, and a failover waits for `web1` to confirm that. `web1` may only be
+//! cut off, so it first needs a new *proof*: answers from more than half of the members. But when a
+//! partition heals, the proof comes at once, while the *witnesses*, which have tried in vain to
+//! connect to the host of `db1`, withdraw their results only at their next check.
+//!
+//! So `web1` confirms the failure only if `db1` is still down some time after the proof has
+//! arrived. The date of a proof says only when its questions were sent, so the arrival is recorded
+//! here.
 
 use std::collections::VecDeque;
 use std::time::Duration;

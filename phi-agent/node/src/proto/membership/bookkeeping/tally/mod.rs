@@ -1,4 +1,4 @@
-//! Keeps all that this node has collected towards its majority in step with the table.
+//! Holds the evidence that this node reaches most members, and updates it when a member changes.
 //!
 //! `web1` holds a majority only while it has a *proof*: recent answers from more than half of the
 //! members. When `db1` goes down or is forgotten, `web1` must drop its answer, stop waiting for it,

@@ -1,10 +1,10 @@
-//! Decides which members this node asks for a proof of its majority, and when.
+//! Decides which members this node probes, and when, to prove that it reaches most members.
 //!
 //! Among 1,000 members, `web1` needs recent answers from 500, its *proof*, or it loses its
 //! majority. If each member collected those itself, the probes would overload the cluster. So a few
 //! members stand in a fixed order, the [line](mod@line). The first in line collects the answers,
 //! and its proof travels to all others with the heartbeats. In a cluster of up to nine members, the
-//! heartbeats bring enough answers, and nobody asks.
+//! heartbeats bring enough answers, and no member asks.
 //!
 //! If the proof of `web1` gets old, `web1` first tries to *pick up* a newer one from a few members,
 //! and then *collects* answers itself. Only a node with a *turn*, which means a position in line,
@@ -31,13 +31,14 @@ use crate::proto::state::Liveness;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing::{self, Permille};
 
-/// The most questions in one *beat*, or heartbeat interval. A late proof makes all members ask at
-/// once, often because the cluster is overloaded, so each may add only a little work. Here and
-/// below, only the simulator uses `shrunk`, so that a few dozen members behave like hundreds.
+/// The most *questions*, or probes, in one *beat*, or heartbeat interval. A late proof makes all
+/// members ask at once, often because the cluster is overloaded, so each may add only a little
+/// work. Here and below, only the simulator uses `shrunk`, so that a few dozen members behave like
+/// hundreds.
 const QUESTIONS_PER_BEAT: SizeLimit = SizeLimit { usual: 8, shrunk: 4 };
 /// The most questions in one beat for a node that cannot count on picking a proof up: it is in
-/// line, lists no majority, or has a client waiting. Neither limit applies to the probes with which
-/// a node in line collects a whole proof.
+/// line, lists no majority, or has a client waiting. At the lower limit, 500 answers would take a
+/// minute. Neither limit applies to the probes with which a node in line collects a whole proof.
 const QUESTIONS_PER_BEAT_RAISED: SizeLimit = SizeLimit { usual: 64, shrunk: 16 };
 
 /// The probes that a node sends at once. The answers to many more could fill its socket.
@@ -46,11 +47,11 @@ const PROBES_PER_BATCH: SizeLimit = SizeLimit { usual: 64, shrunk: 6 };
 const BATCH_SPACING: Duration = Duration::from_millis(10);
 
 /// The members just ahead in line that a node probes before its turn. If one of them has a newer
-/// proof, the node need not collect its own.
+/// proof, these few probes save the hundreds that collecting its own would take.
 const MEMBERS_AHEAD_PROBED: usize = 3;
 
-/// The oldest answer that is used for a new proof, in intervals. An older answer would make a proof
-/// that expires too soon.
+/// The oldest answer that is used for a new proof: 8.5 intervals. By default, a proof expires 12.25
+/// intervals after its oldest answer, so older answers would give a proof that ends too soon.
 const ANSWER_AGE_MAX: Permille = Permille::new(8_500);
 
 /// The unanswered questions after which a member counts as silent. It is then asked last and
@@ -58,9 +59,9 @@ const ANSWER_AGE_MAX: Permille = Permille::new(8_500);
 /// members that can answer.
 const UNANSWERED_UNTIL_SILENT: u32 = 3;
 
-/// The silent members that are asked in one pass, unless a helper has lately reached members that
-/// this node cannot. Without such a helper they are probably dead, and each costs several
-/// datagrams.
+/// The silent members that are asked in one *pass*, or round of questions, unless a helper has
+/// lately reached members that this node cannot. Without such a helper they are probably dead, and
+/// each costs several datagrams.
 const SILENT_MEMBERS_PER_PASS: usize = 4;
 
 /// The random helpers that probe each of those members, in case only the direct link is broken.

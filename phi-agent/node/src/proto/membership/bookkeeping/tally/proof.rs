@@ -44,8 +44,10 @@ use crate::ident::NodeId;
 use crate::proto::timing::HELPER_GAP_MAX;
 
 /// How far the clock of another member may always seem to fall behind without counting as stopped.
-/// A change in the network's delay looks like such a stop, and does not shrink with the interval.
-/// With a higher value, a short suspend could extend a proof several times.
+///
+/// A rise in the network's delay looks like such a stop, and does not shrink with the heartbeat
+/// interval. With a lower value, this node would refuse good proofs after such a rise. With a
+/// higher value, a short suspend could extend a proof several times.
 const DELAY_CHANGE_MAX: Duration = Duration::from_millis(500);
 
 /// So many `members`, this node included, are linked `since` then.

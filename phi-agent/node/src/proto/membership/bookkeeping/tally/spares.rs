@@ -1,4 +1,4 @@
-//! Keeps a few members ready that can pass a proof on to this node if its neighbours cannot.
+//! Keeps this node from losing its majority when a partition cuts it off from all its neighbours.
 //!
 //! `web1` holds a majority only while it has a recent *proof* that more than half of the members
 //! have answered. Without one, it must assume that it is on the smaller side of a partition. In a
@@ -21,15 +21,16 @@ use crate::proto::send::{Transport, messages};
 use crate::proto::table::{Table, rings};
 use crate::proto::timing::Permille;
 
-/// The spares of each node. If half of the members are cut off, one node in 65,536 loses them all.
+/// The spares of each node. Each one costs probes, but a node that loses all of them can lose its
+/// majority. If half of the members are cut off, that happens to one node in 65,536.
 const SPARES: usize = 16;
 
-/// The time between two probes of a spare: 600 heartbeat intervals. Its clock drifts, so one
-/// reading does not last forever.
+/// The time between two probes of a spare: 600 heartbeat intervals. Clocks drift, and after a long
+/// time without a reading, the drift can hide a suspend. A shorter time would add traffic.
 const CLOCK_PROBE_SPACING: Permille = Permille::new(600_000);
 
-/// The time before the first probe of a spare: five intervals. A member that keeps changing would
-/// otherwise draw probes in each interval, just when the cluster is busy with its news.
+/// The time before the first probe of a spare: five intervals. A member that keeps going down and
+/// up would otherwise draw probes in each interval, just when the cluster is busy with its news.
 const FIRST_PROBE_DELAY: Permille = Permille::new(5_000);
 
 /// The members that can pass a proof on and come first in this node's [`preference`], whatever the
