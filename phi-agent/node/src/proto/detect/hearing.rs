@@ -31,8 +31,9 @@ use crate::proto::table::{Member, Sender, Table, digest};
 use crate::proto::timing;
 use crate::wire::{Ack, Heartbeat, Message, Probe, Relay, SharedProof, Span};
 
-/// Messages round times down to a multiple of this. It is added to an echoed time, or the probe
-/// could seem older than the claim that it was sent to check.
+/// Messages round times down to a multiple of this, so it is added to the send time that an ack
+/// repeats. Otherwise a probe that checks the claim "`db1` is down" could seem older than that
+/// claim, and the answer of `db1` would be ignored.
 const WIRE_TIME_RESOLUTION: Duration = Duration::from_micros(1);
 
 /// Records that a member itself has sent something. `is_fresh` says that it is a sign of life.

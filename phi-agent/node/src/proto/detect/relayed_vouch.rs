@@ -1,4 +1,4 @@
-//! Passes a vouch back over several helpers, when no single helper reaches both ends.
+//! Passes the news that a member is alive back along a chain of members, across broken links.
 //!
 //! Suppose that two sites keep only the link between `a1` and `b1`, and that `a2` watches `b2`.
 //! `a2` asks a *helper*, `a1`, to probe `b2`, and `a1` passes that request on to `b1`. The *vouch*

@@ -33,10 +33,12 @@ use crate::proto::wait::Step;
 use crate::proto::watch::Accusing;
 use crate::wire::Grounds;
 
-/// How long a process that only one member reports gets to answer this node's hellos, which begin a
-/// handshake. After that, this node agrees with an accusation of that process. It must outlast the
-/// 5 s between two hellos to a *seed*, a configured address for joining. An accuser also waits at
-/// least this long before it decides alone.
+/// How long a process that only its accuser knows gets to complete a handshake with this node.
+///
+/// After that, this node agrees that the process is down, or the accuser would wait for votes in
+/// vain. The wait must outlast the 5 s between two handshake attempts at a *seed*, a configured
+/// address for joining, or a live process could be declared down before the next attempt. An
+/// accuser also waits at least this long before it decides alone.
 pub(super) const HANDSHAKE_WAIT: Duration = Duration::from_secs(10);
 
 /// Counts the accusations of `id` again, because one has expired or a wait has ended.
