@@ -1,10 +1,10 @@
 //! Works out why a member is down, and corrects that cause when more becomes known.
 //!
-//! `db1` is down. If its host refuses datagrams, only the agent has ended, and its servers may
-//! still work. If the host is silent, they are probably gone too. That can change after the
-//! verdict: the host may be switched off later, or boot without its agent. The verdict, that `db1`
-//! is down, does not depend on the cause. But the list of servers to which proxies send requests
-//! does.
+//! `db1` is down. If its host *refuses* datagrams with ICMP "port unreachable", only the agent has
+//! ended, and its servers may still work. If the host is silent, they are probably gone too. That
+//! can change after the verdict: the host may be switched off later, or boot without its agent. The
+//! verdict, that `db1` is down, does not depend on the cause. But the list of servers to which
+//! proxies send requests does.
 
 use std::time::Duration;
 
@@ -21,12 +21,14 @@ use crate::proto::timing;
 use crate::proto::watch::{Probing, Watch};
 use crate::wire::{Cause, Grounds, List, Reason, Rumor, Span};
 
-/// The probes in a row that may get no refusal before a host without its agent counts as silent. A
-/// probe or its refusal can be lost, so a single one would prove nothing.
+/// The probes in a row that may get no refusal before a host without its agent is taken for dead. A
+/// probe or its refusal can be lost, so a single one would prove nothing. With more probes, proxies
+/// could keep the servers of a dead host for longer.
 const UNREFUSED_PROBES_MAX: u8 = 4;
 
 /// Probes that are closer together than this count as one. Linux refuses only about one datagram a
-/// second from each host (`icmp_ratelimit` in `icmp(7)`).
+/// second from each host (`icmp_ratelimit` in `icmp(7)`), so faster probes could make a live host
+/// look dead.
 const REFUSAL_SPACING: Duration = Duration::from_millis(800);
 
 /// Records one more probe of a member that is down. If its host refuses none of several probes, and

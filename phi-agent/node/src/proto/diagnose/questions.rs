@@ -10,7 +10,8 @@ use phi_core::Timestamp;
 
 use crate::ident::NodeId;
 
-/// How long an answer may take. After that, the question is dropped and makes room for another.
+/// How long an answer may take. A later one is ignored. Without an end, questions whose answers
+/// were lost would fill the list.
 const ANSWER_WAIT: Duration = Duration::from_secs(1);
 
 /// The most questions within [`ANSWER_WAIT`]. A person asks only the few members that watch one
