@@ -6,7 +6,7 @@
 //! no budget left for a warning about `db7`, it drops the warning. That only means that the others
 //! hear nothing until `db7` is declared down.
 //!
-//! The *debt* is the time that the budget needs to fill up again.
+//! The budget is a token bucket, and the *debt* is the time that it needs to fill up again.
 
 use std::time::Duration;
 
@@ -14,18 +14,21 @@ use phi_core::Timestamp;
 
 use crate::bucket::{Bucket, Rate};
 
-/// Bytes per second, and in one burst. The rate allows about two warnings a second in the whole
-/// cluster, and the burst covers many members that fall silent together.
+/// Bytes per second, and in one burst. Each member passes each note on, so the rate allows about
+/// two warnings a second in the whole cluster. The burst covers many members that fall silent
+/// together, as when a rack fails.
 const BYTES_RATE: Rate = Rate::per_second(2_000, 64_000);
-/// About what a datagram costs on the wire without its notes.
+/// About what a datagram costs on the wire without its notes. If only the notes were charged, many
+/// small datagrams would use several times the budget.
 const DATAGRAM_BYTES: usize = 100;
-/// About what each note adds to that.
+/// About what each note adds to its datagram, so that a full datagram is charged more.
 const NOTE_BYTES: usize = 25;
-/// The time between two batches while there is no debt. Notes that arrive within it share a
-/// datagram, and each hop of a flood can take that much longer.
+/// The time between two *batches*, or sends of the queued notes, while there is no debt. Notes that
+/// arrive within it share a datagram, which saves budget. But each hop of a flood can take that
+/// much longer.
 const BATCH_SPACING_MIN: Duration = Duration::from_millis(20);
-/// The debt divided by this is added to the time between two batches, so that batches get fuller as
-/// the budget runs out.
+/// The debt divided by this is added to the time between two batches: 0.25 s when the budget is
+/// empty. So warnings come later as the budget runs out, but more of them share a datagram.
 const DEBT_DIVISOR: u32 = 128;
 
 #[derive(Debug, Default)]

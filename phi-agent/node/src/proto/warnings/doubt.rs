@@ -1,11 +1,11 @@
-//! Decides when an observer has enough unanswered probes to speak up about a member.
+//! Decides after how many unanswered probes this node tells others that a member is silent.
 //!
 //! `web1` is an *observer* of `web3`, one of the few members that watch it, and probes it because
-//! it is silent. If it spoke up after one lost probe, proxies would keep dropping healthy servers.
-//! So after a few probes it sends a *doubt* to the other observers, and one that misses `web3` too
-//! issues the *warning*, which tells all members of the silence before `web3` is declared down.
-//! Without such a second observer, `web1` needs more probes. A recent *stall*, in which either host
-//! ran late, delays both steps.
+//! it is silent. If it reported that after one lost probe, proxies would keep dropping healthy
+//! servers. So after a few probes it sends a *doubt* to the other observers, and one that misses
+//! `web3` too issues the *warning*, which tells all members of the silence before `web3` is
+//! declared down. Without such a second observer, `web1` needs more probes. A recent *stall*, in
+//! which either host ran late, delays both steps.
 
 use std::time::Duration;
 
@@ -23,11 +23,12 @@ const PROBES_BEFORE_DOUBT: u32 = 3;
 /// Unanswered probes before a warning that no other observer confirms. The others may have died
 /// with the member, but loss on one link must not be enough.
 const PROBES_BEFORE_WARNING_ALONE: u32 = 8;
-/// The most intervals of silence that a stall of the member excuses. Sick hosts often stall before
-/// they die, and a warning about a host that pauses again is true.
+/// The most intervals of silence for which a recent stall of the member holds a warning back. Sick
+/// hosts often stall before they die, so without a limit, proxies would hear late of just those
+/// deaths. And if the host only pauses again, the warning that it is silent is still true.
 const EXCUSED_INTERVALS_MAX: u32 = 3;
 /// The least time that the last of these probes gets for its answer, however short the round trip
-/// is. A probe that has only just been sent is not unanswered.
+/// is. Without it, a brief delay on a fast network would make that probe count as unanswered.
 const ANSWER_WAIT_MIN: Duration = Duration::from_millis(50);
 
 /// Returns when this node doubts the member, unless a sign of life comes first.

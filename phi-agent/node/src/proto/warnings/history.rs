@@ -1,7 +1,7 @@
-//! Remembers when each member was under a warning.
+//! Remembers when each member has briefly gone silent, so that an operator can look that up later.
 //!
-//! A *warning* tells all members that one has gone silent, before it is declared down. Because of
-//! one, a proxy has dropped `web3` for two seconds last night, and an operator asks why. `web3`
+//! A *warning* tells all members that one has gone silent, before it is declared down. Suppose that
+//! a warning made a proxy drop `web3` for two seconds last night, and an operator asks why. `web3`
 //! never went down, so no event shows it. This history does. It serves only explanations, metrics
 //! and the diagnosis of faults. It decides neither whether a member is down, nor which servers get
 //! requests.
@@ -22,7 +22,8 @@ use crate::proto::watch::Silence;
 
 /// How long a warning is remembered: long enough to ask about last night.
 const KEPT_FOR: Duration = Duration::from_hours(24);
-/// Warnings within this time share one counter, which bounds the memory for each member.
+/// Warnings within this time share one counter, a *bucket*, which bounds the memory for each
+/// member.
 const BUCKET_LENGTH: Duration = Duration::from_hours(1);
 /// The time between two sweeps for expired buckets. A sweep walks all members with a warning, so it
 /// does not run in each heartbeat interval.

@@ -1,4 +1,4 @@
-//! Tells all members that one has gone silent, long before the verdict.
+//! Tells all members that one has gone silent, seconds before it is declared down.
 //!
 //! A proxy on `lb1` should not send requests to a dead `web3` for the seconds that it takes to
 //! declare it down, the *verdict*. But only the *observers* of `web3`, the few members that watch

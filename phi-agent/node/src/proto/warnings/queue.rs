@@ -13,7 +13,8 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 
 /// The time before a batch is sent once more, if the links are lossy. Notes are not acknowledged,
-/// so only a repetition makes up for a lost one.
+/// so only a repetition makes up for a lost one. The time is short, because a warning is useful
+/// only in the few seconds before its member is declared down.
 const REPEAT_AFTER: Duration = Duration::from_millis(100);
 
 /// The subjects of some notices, each with the members that have its notice already.
