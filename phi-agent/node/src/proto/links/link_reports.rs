@@ -1,4 +1,4 @@
-//! Collects the faults that this node sees, and decides when to write them into its record.
+//! Collects the network faults that this node sees, and decides when to tell all members of them.
 //!
 //! Suppose that `web1` gets nothing from its neighbour `db1`, while others still hear `db1`. All
 //! members must learn of that to find the cause, so `web1` writes a *link report* into its
@@ -32,25 +32,31 @@ use crate::wire::link_report::{
 /// like hundreds.
 const REPORTERS_MAX: SizeLimit = SizeLimit { usual: CROWD, shrunk: 6 };
 /// The least time since the last record before a new fault causes another one. Faults that appear
-/// together then share one record.
+/// together then share one record, instead of one each. A longer time would delay their diagnosis.
 const NEWS_SPACING: Duration = Duration::from_secs(10);
-/// The least time between two records that only repeat the same faults. It is well below
-/// [`CURRENT`], after which readers take a fault to be over.
+/// The least time between two records that only repeat the same faults. A shorter time costs
+/// traffic. But readers take a fault to be over after a minute ([`CURRENT`]), so with a much longer
+/// one, a lasting fault would seem to come and go.
 const REPEAT_SPACING: Duration = Duration::from_secs(20);
 /// The time scale of link reports, even if the heartbeat interval is shorter. It is the least time
 /// between two rounds of looking for faults, the least interval in which silence is measured, and
-/// the shortest stall that is reported.
+/// the shortest stall that is reported. Without it, a short interval would turn brief hiccups into
+/// reports.
 const SECOND: Duration = Duration::from_secs(1);
-/// Intervals of silence after which the link from a live neighbour counts as cut. The second number
-/// is for a link that has lost heartbeats lately, whose silence may only be more loss.
+/// Intervals of silence after which the link from a live neighbour counts as cut. After fewer, a
+/// short outage would be reported. The second number is for a link that has lost heartbeats lately,
+/// whose silence may only be more loss.
 const SILENT_INTERVALS_UNTIL_CUT: [u32; 2] = [8, 24];
-/// Intervals for which a sign of life or an answer counts as recent. With an older one, the member
-/// may be dead, which is no fault of its link.
+/// A link is reported as cut or slow only if its neighbour was heard within so many intervals,
+/// directly or by another member. Otherwise the neighbour may be dead, and its link would be
+/// blamed.
 const RECENT_INTERVALS: u32 = 4;
-/// How many stalls of this node are a fault, and within which time. A single pause is no fault.
+/// How many stalls of this node are a fault, and within which time. A single pause is no fault, and
+/// should not send an operator to a healthy host.
 const STALLS_IN_WINDOW: (usize, Duration) = (3, Duration::from_mins(2));
-/// Members that a record with a cut also names as answering. They show how far the cut extends, but
-/// take room from the reports of faults.
+/// The members that a record names as still answering, if it reports a cut link. They show whether
+/// `web1` has lost only `db7`, or many more. A record holds few reports, so more of these would
+/// push out the faults.
 const ANSWERED_MAX: usize = 4;
 
 #[derive(Debug, Default)]

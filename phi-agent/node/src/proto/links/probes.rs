@@ -39,7 +39,8 @@ const ROUNDS_BETWEEN_RETRIES: u32 = 5;
 /// Members whose answer is awaited. It bounds the traffic of retries when many links are cut. A
 /// further probe evicts the oldest.
 const PENDING_MAX: usize = 8;
-/// Latest answers kept, one per member. They show which links still work.
+/// Latest answers kept, one per member. They show which links still work, and their round trips.
+/// The limit keeps the list from growing with the cluster.
 const ANSWERS_MAX: usize = 64;
 
 #[derive(Debug, Default)]
