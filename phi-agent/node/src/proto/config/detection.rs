@@ -1,6 +1,7 @@
-//! Holds the settings that decide when the silence of a member counts.
+//! Holds the settings that decide how long a member may be silent before it is accused of failing.
 //!
-//! `web1` observes `db1`, whose heartbeats stop. `web1` accuses it only when two things hold:
+//! The heartbeats of `db1` stop. If `web1` accuses it too soon, a short pause raises a false alarm.
+//! If `web1` waits too long, a real death is found late. So it accuses only when two things hold:
 //!
 //! - The silence timeout, or *patience*, has passed. It follows from the tolerated pause.
 //! - φ has reached the threshold. φ says how unusual the silence is. A model computes it from the
@@ -17,45 +18,53 @@ use super::{Arrivals, NodeConfigError};
 use crate::proto::timing;
 use crate::wire::{INTERVAL_MAX, INTERVAL_MIN, Interval};
 
-/// The packet loss of a link that is not reported as a fault by default, in millionths: 0.1 %.
+/// The packet loss of a link that is not reported as a fault by default, in millionths: 0.1 %. A
+/// lower value reports the occasional loss on healthy links, and a higher one hides bad links.
 const NORMAL_LOSS_PPM: u32 = 1_000;
 
 /// The most loss that can count as normal, in millionths: 10 %. It also limits what another member
-/// can publish as its normal loss.
+/// can publish as its normal loss, so that no member can hide heavy loss on its links.
 const NORMAL_LOSS_PPM_MAX: u32 = 100_000;
 
-/// φ at which silence counts with the calibrated model: one gap in a hundred is longer. On a quiet
-/// network the silence timeout decides, and on a bad one φ does.
+/// The φ that an accusation needs with the calibrated model, the default: one gap between
+/// heartbeats in a hundred is longer. On a quiet network the silence timeout decides, and on a bad
+/// one φ does. A higher value gives fewer false alarms there, but finds deaths later.
 const THRESHOLD_CALIBRATED: f64 = 2.0;
 
-/// φ at which silence counts with the normal model. \[Akka\] recommends 8 for a good network.
+/// The φ that an accusation needs with the *normal model*, which fits a normal distribution to the
+/// gaps between heartbeats. \[Akka\] recommends 8 for a good network.
 const THRESHOLD_NORMAL: f64 = 8.0;
 
-/// The number of intervals in a window of the normal model, as in \[Akka\].
+/// The latest gaps that the normal model learns from, as in \[Akka\]. Fewer would make its estimate
+/// noisy. More would take memory, and follow a change of the network more slowly.
 const WINDOW_INTERVALS: usize = 1_000;
 
-/// The acceptable pause of the normal model, in intervals of the subject. So two heartbeats may be
-/// lost without suspicion.
+/// The *acceptable pause*, which the normal model adds to the mean gap, in intervals of the
+/// subject. So two heartbeats may be lost without suspicion.
 const ACCEPTABLE_PAUSE_INTERVALS: u32 = 2;
 
 /// The subject's interval divided by this is the smallest standard deviation of the normal model.
+/// Without a minimum, very regular heartbeats would make the slightest delay look like a death.
 /// \[Akka\] assumes the same before it has measured anything.
 const MIN_STD_DEV_DIVISOR: u32 = 4;
 
-/// The tolerated pause in intervals of the subject, unless a profile or the operator sets another.
-/// It sets the silence timeout with either model, whereas the acceptable pause above only shifts
-/// the φ of the normal model.
+/// The longest pause of a member that is not reported, in its intervals, unless a profile or the
+/// operator sets another. A shorter one finds deaths sooner, but reports overloaded hosts. It sets
+/// the silence timeout with either model, whereas the acceptable pause above only shifts the φ of
+/// the normal model.
 const TOLERATED_INTERVALS: u32 = 2;
 
 /// How much longer the silence timeout is than the tolerated pause, in quarters of an interval. A
 /// pause can begin one interval after the last heartbeat. The fifth quarter is for normal delays.
 const PATIENCE_QUARTERS: u32 = 5;
 
-/// How far beyond the silence timeout the calibrated model must be exact, in quarters of an
-/// interval. It only sizes that model. With the default timeout of 3.25 intervals, it reaches the
-/// five intervals after which a member is accused however low φ is.
+/// How long after the silence timeout the calibrated model jumps to the highest φ, in quarters of
+/// an interval. With the default timeout of 3.25 intervals, that is at the five intervals after
+/// which a member is accused however low φ is. With a lower value, a member on a bad link would be
+/// accused sooner.
 const PHI_WAIT_QUARTERS: u32 = 7;
 
+/// The period for which an operator states the rate of false alarms.
 const DAY: Duration = Duration::from_hours(24);
 
 /// The model that computes φ.

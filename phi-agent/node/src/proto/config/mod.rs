@@ -5,7 +5,7 @@
 //! these types refuse values that are out of range, and the protocol can use any [`Config`] without
 //! further checks.
 //!
-//! - [`detection`] and [`model`] say when a silence counts, and [`profile`] has presets for that.
+//! - [`detection`] and [`model`] say how long a member may be silent, and [`profile`] has presets.
 //! - [`safeguard`] and [`size_limit`] let the simulator switch rules off, and shrink limits.
 
 mod detection;
@@ -30,7 +30,8 @@ pub use profile::Profile;
 pub use safeguard::{Safeguard, Safeguards};
 pub(crate) use size_limit::SizeLimit;
 
-/// The cluster of agents whose settings name none.
+/// The cluster name of agents whose settings give none. Agents join only under the same name, so a
+/// common default lets them find each other without that setting.
 pub const CLUSTER_DEFAULT: &str = "phi";
 
 /// The smallest number of observers of each member: an even number from 2 to 16.
@@ -41,10 +42,12 @@ pub const CLUSTER_DEFAULT: &str = "phi";
 pub struct Observers(usize);
 
 impl Observers {
-    /// The members are ordered on one ring, and each is watched by those before and after it.
+    /// The fewest observers. The members are ordered in one circle, a *ring*, and each is watched
+    /// by the member before it and the one after it.
     pub const MIN: usize = 2;
 
-    /// Eight rings. More observers cost traffic and find a death no sooner.
+    /// The most observers, which takes eight rings. More observers cost traffic and find a death no
+    /// sooner.
     pub const MAX: usize = 16;
 
     /// Returns this number of observers.
@@ -67,7 +70,8 @@ impl Observers {
 }
 
 impl Default for Observers {
-    /// Returns four. The traffic is then similar to that of an agent that uses SWIM.
+    /// Returns four. The traffic is then similar to that of an agent that uses SWIM. More observers
+    /// give fewer false alarms, but the traffic grows in proportion.
     fn default() -> Self {
         Self(4)
     }
@@ -77,8 +81,11 @@ impl Default for Observers {
 /// attacker can run thousands of processes on one host, and they must not outvote the members.
 pub const MEMBERS_PER_ADDRESS: usize = 8;
 
-/// How long a member that is down or left stays in the list of members, unless the operator sets
-/// another time.
+/// How long a member that is down or left stays in the list, unless the operator sets another time.
+///
+/// A member that is down counts against the majority for so long. With a longer time, dead hosts
+/// pile up and can cost the majority. With a shorter one, a host can be forgotten, with its alarms,
+/// while it is waiting for a repair.
 pub const FORGET_AFTER: Duration = Duration::from_hours(72);
 
 /// The most members that a node keeps in its table: 1 to 10,000.
@@ -86,7 +93,10 @@ pub const FORGET_AFTER: Duration = Duration::from_hours(72);
 pub struct MembersMax(usize);
 
 impl MembersMax {
-    /// Twice the Nodes that Kubernetes allows. All limits that grow with a cluster follow from it.
+    /// The largest cluster, and the default: twice the hosts that Kubernetes allows.
+    ///
+    /// All limits that grow with a cluster follow from it, so that a flood of invented members
+    /// cannot use up the memory.
     pub const MAX: usize = 10_000;
 
     /// Returns the limit of this many members.

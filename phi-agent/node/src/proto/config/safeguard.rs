@@ -1,5 +1,4 @@
-//! Names the protocol rules that protect members from a wrong verdict, so that tests can switch
-//! each one off.
+//! Names the protective rules of the protocol, the *safeguards*, so that tests can switch each off.
 //!
 //! For example, [`Safeguard::Isolation`] keeps `web1` from accusing all its neighbours when its own
 //! cable is pulled. To show that the rule is needed, the simulator runs without it, and expects
@@ -108,7 +107,7 @@ pub enum Safeguard {
 }
 
 impl Safeguard {
-    /// All safeguards of the membership, with their names.
+    /// All safeguards, each with the name by which a run of the simulator switches it off.
     pub const ALL: [(&'static str, Self); 45] = [
         ("majority", Self::Majority),
         ("refutation", Self::Refutation),
