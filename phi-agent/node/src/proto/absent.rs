@@ -1,8 +1,9 @@
 //! Names the states of a member that is not present, and how the wire and the disk encode them.
 //!
-//! `db1` may have announced a restart, or be missing after a power cut, or have been down for days.
-//! The rules treat each case differently. But the wire and the disk have only *away*, *down* and
-//! *left*, and the other states are special values of those.
+//! `web1` lists `db1`, which may have announced a restart, be missing after a power cut, or have
+//! been down for days. `web1` must treat each case differently, as when it counts its majority. But
+//! the wire and the disk have only *away*, *down* and *left*, and the other states are special
+//! values of those.
 //!
 //! So this file converts them in one place. Rules ask for an [`Absent`], and `membership::absence`
 //! decides what comes next. A member is *present* while it is up or only suspected.

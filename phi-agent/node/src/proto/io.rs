@@ -18,16 +18,21 @@ use crate::ident::{Incarnation, Name, NodeId};
 use crate::seal::Ring;
 use crate::wire::{Cause, Interval, Labels, Presence, Refusal, Report};
 
-/// The most members from before a start whose addresses are tried. One that answers is enough to
-/// find the cluster again, so a large cluster need not be greeted all at once.
+/// The most members, saved by the last process, that a node contacts when it starts.
+///
+/// One that answers is enough to find the cluster again. A higher limit would contact much of a
+/// large cluster at once, and with a lower one, all the chosen members are more likely to be off.
 pub const REMEMBERED_MAX: usize = 64;
 
-/// The most addresses that are used as seeds, through which a node joins. Each seed gets hellos,
-/// which begin a handshake, forever, so a long list must not become a flood.
+/// The most *seeds*: configured addresses through which a node joins.
+///
+/// A node keeps trying a handshake with a silent seed forever, so a long list must not become a
+/// flood.
 pub const SEEDS_MAX: usize = 64;
 
-/// The most members whose heartbeats are reported to the driver at a time. Each of their heartbeats
-/// causes an output.
+/// The most members whose heartbeats a user can record at a time.
+///
+/// Each of their heartbeats causes an output, so the limit bounds the driver's extra work.
 pub const LISTENED_MAX: usize = 16;
 
 /// Something that the node must handle.

@@ -1,5 +1,10 @@
 //! The protocol of one member, without IO: it reads no clock, no socket and no random numbers.
 //!
+//! When `db1` dies, `web1` and all other members must learn of that within seconds. But one bad
+//! link must not take a healthy `db1` down. So a few *neighbours* exchange heartbeats with `db1`,
+//! and probe it when one is late. If most of them get no answer, gossip spreads the *verdict* that
+//! `db1` is down. A *node* is the state of one member in this protocol.
+//!
 //! # How to drive a node
 //!
 //! A node never waits and never reads a clock. The program around it, its *driver*, does that:

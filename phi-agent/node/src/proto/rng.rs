@@ -26,6 +26,7 @@ impl Rng {
 
     /// Returns 85 % to 115 % of `length`, so that nodes that start together drift apart.
     pub(crate) fn jittered(&mut self, length: Duration) -> Duration {
+        // The factor has about a million possible values, so two nodes rarely draw the same one.
         const STEPS: u64 = 1 << 20;
         let step = u32::try_from(self.next() % STEPS).unwrap_or(0);
         length.mul_f64(0.85 + 0.30 * f64::from(step) / 1_048_576.0)

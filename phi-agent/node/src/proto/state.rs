@@ -16,8 +16,12 @@ use serde::{Deserialize, Serialize};
 use crate::ident::Incarnation;
 use crate::wire::{LeaveToken, Span, WireState};
 
-/// The most starts by which a claim may be ahead of the known incarnation of a member. Higher
-/// claims are ignored, so that no lie can use up the numbers.
+/// The most restarts by which a claim about a member may be ahead of what this node knows.
+///
+/// An incarnation counts the starts of its member. To overrule a claim, the member must take a
+/// higher number, so one lie with the highest number would keep it out forever. Higher claims are
+/// therefore ignored. A low limit would also shut out a member that has really restarted that
+/// often.
 pub(crate) const STARTS_MAX: u64 = 1 << 16;
 
 /// Returns whether `claim` is too many starts ahead of `known` to be believed.
