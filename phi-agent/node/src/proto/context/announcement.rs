@@ -12,7 +12,8 @@ use phi_core::Timestamp;
 use crate::ident::NodeId;
 
 /// Confirmations after which the announcement ends. Those members spread the leave by gossip, so
-/// this node need not wait for all that it has told.
+/// waiting for all that were told would only delay the stop. A single one might fail or stop before
+/// it has passed the leave on.
 const CONFIRMATIONS_MIN: usize = 2;
 
 /// Whether the node takes part, is leaving, or has ended.

@@ -1,4 +1,4 @@
-//! Holds what all layers above the table of members share, which they get as `cx`.
+//! Holds the time, the timers and the outputs that the protocol's rules share, as `cx`.
 //!
 //! Suppose that `web1` finds a heartbeat of `db1` overdue. The code that decides this needs the
 //! time, must set a timer and send a probe, and should know whether `web1` itself has just

@@ -1,5 +1,4 @@
-//! Queues everything that leaves the node: datagrams, events, and requests to the *driver*, the
-//! program that does its IO.
+//! Queues the datagrams, events and requests for the *driver*: the program that does a node's IO.
 //!
 //! One heartbeat can make `web1` send several datagrams and report that `db1` is back. The protocol
 //! does no IO, so it puts all of that into the [`Outbox`], in order. The driver must take it all
