@@ -15,8 +15,8 @@ use crate::proto::table::Member;
 use crate::wire::List;
 
 /// The fewest *beats*, or heartbeat intervals, between two updates of the single-source members in
-/// this node's record. Each change sends a record to all members, and many members can change at
-/// once.
+/// this node's record. Each update sends a record to all members, so changes that come together
+/// should share one. A longer time would leave the others unaware of a gap for longer.
 const BEATS_BETWEEN_UPDATES_MIN: u64 = 5;
 /// The time between two updates grows by one beat for every 100 members. An update walks the whole
 /// table of members, so this keeps the work per beat small in a large cluster.

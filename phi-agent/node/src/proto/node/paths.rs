@@ -1,10 +1,10 @@
-//! Connects the search for other addresses, and the test of `advertise`, with the records.
+//! Carries the questions and answers with which members find and test each other's addresses.
 //!
 //! If the path from `web1` to `db1` fails, `web1` asks another member at which address that one
-//! reaches `db1`. And `db1` asks other members to test whether its advertised address works. The
-//! layer `session` decides both, but their notes travel in the packets of the layer `records`,
-//! which spreads the data that members publish about themselves. This file passes the notes between
-//! the two.
+//! reaches `db1`. And `db1` asks other members to test whether the address in its `advertise`
+//! setting works. The layer `session` decides both, but has no messages for them. These *notes*
+//! travel in the packets of the layer `records`, which spreads the data that members publish about
+//! themselves. So this file passes the notes between the two layers.
 
 use super::Node;
 use crate::ident::{NodeId, SessionId};

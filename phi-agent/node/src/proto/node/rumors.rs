@@ -1,7 +1,8 @@
 //! Passes each rumor to the layer that it concerns.
 //!
-//! A *rumor* is one piece of news about a member, such as "`db1` is down" or "I accuse `db1`". One
-//! message from `web2` can carry several, about different members and for different layers.
+//! A *rumor* is one piece of news about a member. One message from `web2` can tell `web1` both
+//! "`db1` is down" and "I suspect `db2`", and different code must handle each. If `web1` rejects
+//! one rumor, such as an outdated one, it must still handle the others.
 
 use crate::proto::detect::{Relays, accuse, relayed_vouch};
 use crate::proto::diagnose::cause;

@@ -1,4 +1,8 @@
-//! Nodes of the test network that start as the driver starts them, and publish records.
+//! Starts nodes of the test network as complete agents, with a disk and with services.
+//!
+//! A test of "`lb1` learns that a service of `web1` has failed" needs nodes that publish *records*,
+//! the data about themselves and their services. These helpers use private items, so they cannot be
+//! in `test_network`, which the fuzz targets compile too.
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -1,8 +1,9 @@
 //! Passes each timer that is due to the layer that has set it.
 //!
-//! Suppose that `web1` is busy, and its timer to accuse `db1` fires while a heartbeat of `db1`
-//! still waits in the socket. `web1` would accuse a healthy member. So a timer that judges a member
-//! or sends news is postponed until all datagrams that arrived before it have been read.
+//! Suppose that `web1` is busy, and its timer to accuse `db1` of not answering fires while a
+//! heartbeat of `db1` still waits in the socket. `web1` would accuse a healthy member. So a timer
+//! that sends news, or makes a *judgement* whether a member is alive, is postponed until all
+//! datagrams that arrived before it have been read.
 
 use std::time::Duration;
 
@@ -24,8 +25,9 @@ use crate::proto::session::sealing;
 /// How long a judgement or news is postponed, while earlier datagrams are unread or after a burst.
 /// It is short, because it adds to the time until a dead member is declared down.
 const POSTPONE_BY: Duration = Duration::from_millis(10);
-/// Outputs for one input, on top of one for each member, after which further judgements are
-/// postponed. Many judgements at once, as after a partition, would overrun the receivers.
+/// The datagrams and events for one input, on top of one for each member, after which further
+/// judgements are postponed. Many judgements at once, as after a partition, would overrun the
+/// sockets of the receivers. A much lower limit would delay the report of ordinary failures.
 const OUTPUTS_PER_BURST: usize = 64;
 
 impl Node {

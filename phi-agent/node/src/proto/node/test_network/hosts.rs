@@ -1,4 +1,7 @@
-//! What a test does to the hosts of the test network: start, stop, pause and restore them.
+//! Lets a test start, stop, pause and restore the hosts of the test network.
+//!
+//! `web1` sees different things when `db1` is killed, loses power or hangs: a refused port, no
+//! answer at all, or a host that answers without its agent. Each such fault is one call here.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -11,7 +14,7 @@ use crate::ident::{Incarnation, NodeId};
 use crate::proto::NodeControl as _;
 use crate::proto::{Config, Input, InternalInput, Memory, Node};
 
-/// The interval of all nodes.
+/// The heartbeat interval of all nodes. It is the agent's default, so tests see the usual timeouts.
 pub(crate) const INTERVAL: Duration = Duration::from_secs(1);
 
 /// Returns the id of the node on a host. Its first digit differs from that of its neighbours, as

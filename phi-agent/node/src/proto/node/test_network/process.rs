@@ -1,4 +1,7 @@
-//! One process of the test network: its clock, its pauses, and what its node has reported.
+//! Holds one process of the test network: its clock, its pauses, and what its node has reported.
+//!
+//! After `db1` has rebooted or was restored from a snapshot, its clock is behind that of `web1`. So
+//! each process gets its inputs in its own time. Its outputs are kept for the test to check.
 
 use std::net::SocketAddr;
 use std::time::Duration;
