@@ -20,9 +20,9 @@ use crate::wire::{
     Gossip, Leave, Message, Probe, Query, Relay, Rumor, Rumors, Span, WireState, fit_rumors,
 };
 
-/// The bytes for the list of members in one datagram of a table, or for the pieces of news in one
-/// gossip message. That is what remains of a datagram without its header, what encryption adds, and
-/// the fields before the list.
+/// The bytes for a list of members, or of pieces of news, in one datagram. That is what remains of
+/// its 1,200 bytes without the header, what encryption adds, and the fields before the list. A
+/// longer list could not be sent.
 pub(crate) const LIST_BYTES: usize = 1_120;
 
 /// Sends a message to a member. Before their handshake, the member gets a hello instead.

@@ -1,4 +1,4 @@
-//! Holds the state of the sending layer, which higher layers get as the parameter `net`.
+//! Holds all queues and rate limits for sending, which other layers get as the parameter `net`.
 //!
 //! When `web1` decides that `db1` is down, the code that decides should not have to know about
 //! queues and rate limits. It calls [`Transport::spread`], and this layer does the rest.

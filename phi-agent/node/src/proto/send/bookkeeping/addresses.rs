@@ -20,10 +20,12 @@ use phi_core::Timestamp;
 
 use crate::proto::config::{Safeguards, SizeLimit};
 
-/// The entries that Linux's neighbour table has by default (`gc_thresh3`).
+/// The entries that Linux's neighbour table has by default (`gc_thresh3`). A smaller cluster cannot
+/// fill it, so there an address stops counting against the limits when its handshake is complete.
 const NEIGHBOUR_TABLE_ENTRIES: SizeLimit = SizeLimit { usual: 1_024, shrunk: 32 };
 
-/// How long a contacted address counts against the limits below.
+/// How long a contacted address counts against the limits below. Linux frees an entry only 5 s
+/// after its last use, so with a shorter time, the entries would pile up.
 pub(crate) const WINDOW: Duration = Duration::from_secs(5);
 
 /// The most new addresses in one [`WINDOW`] for hellos, and the most for challenges. With the usual
@@ -33,9 +35,9 @@ pub(crate) const WINDOW: Duration = Duration::from_secs(5);
 const ADDRESSES_PER_KIND: SizeLimit = SizeLimit { usual: 256, shrunk: 28 };
 
 /// The most new addresses in one [`WINDOW`] for hellos that can wait, such as those to members that
-/// others have reported. They count as *repair*: catching up with what other members know. The rest
-/// of [`ADDRESSES_PER_KIND`] is left for seeds, and for the members that exchange heartbeats with
-/// this node.
+/// others have reported. The code calls such catching up *repair*. It must not use up
+/// [`ADDRESSES_PER_KIND`], or this node could not contact its seeds, or the members that exchange
+/// heartbeats with it.
 pub(crate) const REPAIR_MAX: SizeLimit = SizeLimit { usual: 224, shrunk: 16 };
 
 /// The addresses that were contacted lately.

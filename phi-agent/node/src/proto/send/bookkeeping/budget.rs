@@ -18,13 +18,14 @@ use phi_core::Timestamp;
 use crate::bucket::{Bucket, Rate};
 use crate::ident::NodeId;
 
-/// The most requests that await an answer, so that their answers cannot flood this node. A node
-/// that is behind has only one, as the test `a_node_that_is_behind_has_one_request_in_flight`
-/// demands.
+/// The most requests that await an answer. With many more, their answers could flood this node, and
+/// with fewer, a join would take more round trips. A node that is behind with its datagrams has
+/// only one, as the test `a_node_that_is_behind_has_one_request_in_flight` demands.
 const IN_FLIGHT_MAX: usize = 8;
 
-/// The full datagrams with which this node answers pulls, for all askers together. The burst is
-/// enough to send their tables to 64 members that join together.
+/// The full datagrams with which this node answers pulls, for all askers together. Without a limit,
+/// a member that all others join through would be too busy for its heartbeats. The burst is enough
+/// to send their tables to 64 members that join together.
 const ANSWER_DATAGRAMS: Rate = Rate::per_second(32, 256);
 
 /// The first datagram of each answer can take more from the same bucket. So when many nodes ask at
@@ -41,15 +42,19 @@ const HISTORY_DATAGRAMS: Rate = Rate { burst: ANSWER_DATAGRAMS.burst / 2, ..ANSW
 /// they cannot use up the one for tables.
 const VALUE_DATAGRAMS: Rate = Rate::per_second(128, 256);
 
-/// A node is *behind* if datagrams wait this long in its socket. It then sheds requests, so that
-/// the heartbeats in between are read in time.
+/// A node is *behind* if datagrams wait this long in its socket. It then drops some requests, so
+/// that the heartbeats in between are read in time. A much lower limit would drop requests in each
+/// short burst, and a much higher one would let heartbeats wait until they count as late.
 const LAG_BEHIND: Duration = Duration::from_millis(200);
 
 /// The requests that a node which is behind serves in the time that one of them waits. It drops the
-/// others, so a longer backlog leads to less work.
+/// others, so a longer backlog leads to less work. Serving none would keep new members out for as
+/// long as the overload lasts.
 const REQUESTS_SERVED_BEHIND: u32 = 8;
 
-/// A node is *far behind* if datagrams wait this long. Its socket may then be dropping some.
+/// A node is *far behind* if datagrams wait this long. Its socket may then be dropping some, so it
+/// serves even fewer requests, and does not take the silence of others for a broken link of its
+/// own.
 const LAG_FAR_BEHIND: Duration = Duration::from_secs(1);
 
 /// The requests that a node which is far behind serves in the time that one of them waits. Each
@@ -60,16 +65,17 @@ const REQUESTS_SERVED_FAR_BEHIND: u32 = 2;
 /// nothing about the load, so it does not count as lag.
 const UNREAD_UNTIL_PAUSE: Duration = Duration::from_secs(2);
 
-/// The immediate probes of members that only one other member reports as back. The limit keeps a
-/// flood of such reports from causing a flood of probes.
+/// The probes that this node sends at once when a single other member reports that an absent member
+/// is back. The limit keeps a flood of such reports from causing a flood of probes.
 const PROBES_OF_RETURNED: Rate = Rate::per_second(8, 32);
 
 /// The datagrams with gossip for members that are suspected of having failed. A few members that
 /// have lost a large cluster suspect all of it, and would tell each suspect about each other one.
 const GOSSIP_FOR_SUSPECTS: Rate = Rate::per_second(128, 512);
 
-/// The extra copies of news for members that have just returned. In a storm of refutations, all
-/// members keep seeming to have just returned.
+/// The extra copies of news for members that have just returned, as after a partition, and so must
+/// catch up. A liar can make all members refute again and again. Without a limit, all would then
+/// seem to have just returned, and keep getting copies.
 const GOSSIP_FOR_RETURNED: Rate = Rate::per_second(64, 2_048);
 
 /// A request that waits for its answer.

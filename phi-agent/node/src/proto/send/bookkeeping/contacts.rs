@@ -27,10 +27,13 @@ use crate::proto::rng::Rng;
 /// that reports of invented members can take. Seeds always find room.
 const CONTACTS_MAX: usize = MembersMax::MAX;
 
-/// The wait after the first hello. It is longer than a round trip on nearly all networks.
+/// The wait after the first hello. It is longer than a round trip on nearly all networks, so a
+/// hello is rarely repeated while its answer is on the way. A longer wait would slow down a join
+/// after loss.
 pub(crate) const BACKOFF_FIRST: Duration = Duration::from_millis(200);
 
-/// The longest wait between two hellos. A partition that heals is noticed within this time.
+/// The longest wait between two hellos. A partition that heals is noticed within this time. A
+/// shorter wait would cost more traffic to a dead seed, which is tried forever.
 pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
 
 /// Unanswered hellos in a row, after which an address is given up unless it is a seed. They take
@@ -38,19 +41,21 @@ pub(crate) const BACKOFF_MAX: Duration = Duration::from_secs(5);
 const UNANSWERED_HELLOS_MAX: u32 = 10;
 
 /// The longest wait between two hellos to an address that has answered, but has not finished the
-/// handshake. An agent runs there, so the link is probably lossy.
+/// handshake. An agent runs there, so the link is probably lossy, and long waits would only delay
+/// the many tries that it needs.
 pub(crate) const BACKOFF_LOSSY: Duration = Duration::from_secs(1);
 
 /// How often an unfinished handshake is retried at the pace of [`BACKOFF_LOSSY`]. It takes many
 /// tries, because with 40 % loss, only one handshake in eight is completed.
 const HANDSHAKE_RETRIES_MAX: u8 = 60;
 
-/// Unanswered hellos after which other rules assume that no agent is reachable at an address. They
-/// need not wait the half minute until the address is given up.
+/// Unanswered hellos after which other rules assume that no agent is reachable at an address. One
+/// or two may just be lost, but those rules should not wait the half minute until it is given up.
 const HELLOS_UNTIL_SILENT: u32 = 3;
 
-/// How long a reported address is tried after the last report of it. A real member is reported
-/// again and again, because the tables of members differ until this node has added it.
+/// How long an address that another member has reported is tried after the last report of it. This
+/// ends the hellos to a member that is gone. A real member is reported again and again, because the
+/// tables of members differ until this node has added it.
 const INTRODUCTION_LIFETIME: Duration = Duration::from_secs(20);
 
 /// How long after its last hello an address may give way to any new one, if `CONTACTS_MAX` is

@@ -21,12 +21,13 @@ use crate::wire::{Rumor, Rumors, fit_rumors};
 /// and not its median.
 const PIGGYBACKS_PER_RUMOR: u8 = 8;
 
-/// The bytes for rumors on a heartbeat or another message. The rest of the datagram is left for the
-/// message itself.
+/// The bytes for rumors on a heartbeat or another message. With many more, the message itself would
+/// not fit into the datagram.
 const PIGGYBACK_BYTES: usize = 900;
 
-/// For each new member, the most members that are noted as knowing it already. They get no
-/// announcement. Only neighbours would get one, so a longer list would save nothing.
+/// This node announces each new member to its neighbours, except to those that have reported it
+/// themselves. This is the most such reporters that it notes for one new member. A node has few
+/// neighbours, so a longer list would save nothing.
 const SOURCES_MAX: usize = 8;
 
 /// What a rumor is about. A newer rumor replaces an older one with the same topic.

@@ -30,17 +30,19 @@ use crate::proto::send::bookkeeping::pulls;
 use crate::proto::table::{Member, Table};
 use crate::proto::timing;
 
-/// The tables that the initial sync reads. Two members must report each entry before it is
-/// believed, and one of the members may have started just before this node.
+/// How many members a joining node asks for their whole table. Two members must report each entry
+/// before it is believed. The third is needed because one of them may have started just before this
+/// node, and know as little.
 const TABLES_TO_READ: usize = 3;
 
-/// Intervals without growth after which a small table counts as complete, although no neighbour has
-/// agreed. While members keep coming and going, an agreement may never happen.
+/// Heartbeat intervals without growth after which a small table counts as complete, although no
+/// neighbour has agreed. While members keep coming and going, an agreement may never happen. With
+/// fewer intervals, a short pause in the answers would pass for a complete table.
 const QUIET_INTERVALS: u32 = 3;
 
-/// How much longer the *join storm*, in which a starting fleet may overload the seeds, lasts for
-/// each known member. All of them may have started with this node, and each one keeps the seeds
-/// busy for a while.
+/// How long after its start this node excuses a silent seed, for each known member. All of them may
+/// have started with this node, in a *join storm*, and each keeps the seeds busy for a while. A
+/// shorter time would let a busy seed be declared down, and a longer one would hide a dead seed.
 const STORM_PER_MEMBER: Duration = Duration::from_millis(500);
 
 /// How far this node has come since its start, or since it was last isolated.

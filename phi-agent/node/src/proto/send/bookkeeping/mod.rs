@@ -1,5 +1,9 @@
-//! What this node remembers about its own sending. Nothing here sends: the other modules of this
-//! layer read and update it.
+//! Remembers what this node has sent and still has to send, so that it can retry without flooding.
+//!
+//! When `web3` joins 1,000 members, it must send each a *hello*, which begins a handshake, and ask
+//! some for their table of members. Any datagram can be lost, and too many at once would overflow
+//! the receivers. The types here keep the queues, retries and limits for that. They send nothing:
+//! the other modules of `send` read and update them.
 //!
 //! - Addresses that get hellos: [`contacts`] has their retries, [`addresses`] limits the new ones,
 //!   and [`join`] decides when this node has joined.

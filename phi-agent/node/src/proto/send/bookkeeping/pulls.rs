@@ -22,8 +22,9 @@ use crate::ident::NodeId;
 use crate::proto::table::digest::Parts;
 use crate::proto::timing;
 
-/// The most members that wait to be asked. Dropping one loses nothing, because a difference that
-/// lasts shows again in heartbeats.
+/// The most members that wait to be asked. Pulls go out one at a time, so a long queue would only
+/// hold outdated requests. Dropping one loses nothing, because a lasting difference between two
+/// tables shows again in the hashes that heartbeats carry.
 const WAITING_MAX: usize = 8;
 
 /// How often the pause doubles after pulls without news. Without a limit, the factor would

@@ -1,5 +1,4 @@
-//! Remembers the tables that did not fit into one burst, so that later heartbeat intervals send the
-//! rest.
+//! Remembers how far a long table of members has been sent, so that the rest can follow later.
 //!
 //! `web3` *pulls*, or asks for, the table of `db1`, which lists 2,000 members that are down. The
 //! traffic budget of `db1` runs out in the middle. If each pull began again with the first member,
@@ -12,7 +11,8 @@ use crate::ident::{NodeId, SessionId};
 use crate::proto::table::digest::Parts;
 use crate::wire::Digest;
 
-/// The most transfers at a time. They share one budget, so more of them would only all be slow.
+/// The most transfers at a time. They share one budget, so more of them would only all be slow. A
+/// further asker must pull again.
 const TRANSFERS_MAX: usize = 16;
 
 #[derive(Debug, Default)]

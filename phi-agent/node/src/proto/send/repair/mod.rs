@@ -1,9 +1,11 @@
-//! Repairs what gossip has missed. If `web1` was cut off while `db7` joined, no rumor will tell it.
-//! But the hash of its table differs from its neighbours', so it pulls the parts that differ.
+//! Fetches the news that gossip has missed, which is also called anti-entropy.
+//!
+//! If `web1` was cut off while `db7` joined, no gossip will tell it. But the hash of its table of
+//! members differs from its neighbours', so it *pulls*, or asks for, the parts that differ.
 //!
 //! [`sync`] notices the difference, and [`pages`] answers a pull. [`records`] sends what members
-//! say about themselves, such as their services. This file starts the pulls and hellos that are
-//! waiting, as far as their common budget allows.
+//! say about themselves, such as their services. This file starts the pulls and handshakes that are
+//! waiting, a few at a time, so that their answers do not crowd out the heartbeats.
 
 pub(crate) mod pages;
 pub(crate) mod records;

@@ -24,9 +24,12 @@ use crate::proto::table::{Member, Sender, Table, digest};
 use crate::proto::timing;
 use crate::wire::{Digest, Message, Page, Pull};
 
-/// The pulls that one member should get in a *beat*, or heartbeat interval, if it is the *preferred
-/// helper* of all others: their only way around broken links. That is half of its budget for
-/// answers, which the data that members publish about themselves needs too.
+/// The pulls that one member should get from all others in a *beat*, or heartbeat interval.
+///
+/// If `web1` cannot reach its neighbours, it gets no hashes from them. It then pulls regularly from
+/// its *preferred helper*, a member that still reaches them. All members may have the same helper,
+/// so each pulls less often in a larger cluster. This many pulls take half of the helper's budget
+/// for answers, which the data that members publish about themselves needs too.
 const HELPER_PULLS_PER_BEAT: u64 = 16;
 /// The most beats between two pulls from the preferred helper. Even in a large cluster, this node
 /// may be the only one that needs that helper, and its news should not be later than this.
