@@ -41,18 +41,20 @@ const FAILED_TRIES_MIN: usize = 10;
 const FAILED_TRIES_PER_MEMBER: usize = 2;
 
 /// The beats between the last try and the warning. A member reports its try at once, so its
-/// `Reached` can still be on the way.
+/// `Reached` can still be on the way, and an earlier warning could be false.
 const BEATS_FOR_LATE_ANSWER: u64 = 3;
 
-/// The beats between two questions after the warning, or if some members never answer. Asking on at
-/// this pace shows when the port has been mapped.
+/// The beats between two requests for a test after the warning, or if some members never answer.
+/// The tests go on to show when the port has been mapped. That can take days, so they are rare.
 const BEATS_BETWEEN_SLOW_QUESTIONS: u64 = 10;
 
 /// The most members whose address this node tests at a time, which bounds its memory. A further
 /// member gets no answer, and asks again later.
 const TESTS_MAX: usize = 64;
 
-/// How long this node keeps a test, and so how long it awaits the answer to its Hello.
+/// How long this node awaits the answer to a Hello that it has sent for another member's test. With
+/// a much shorter time, a slow answer would count as a failure. Without an end, old tests would
+/// leave no room for new ones.
 const TEST_LIFETIME: Duration = Duration::from_secs(15);
 
 /// What this node knows about its own advertised address.

@@ -13,12 +13,14 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-/// How long a denial counts. It must last until the next one, and the attempts to join through a
-/// configured address are up to 5.75 s apart.
+/// How long a denial counts. It must expire, so that denials from different times do not add up to
+/// two hosts. But it must last until the next one, and the attempts to join through a configured
+/// address are up to 5.75 s apart.
 const DENIAL_LIFETIME: Duration = Duration::from_secs(7);
 
 /// How long a single host must keep denying before this node believes it, if no neighbour accepts
-/// this node. The operator is told only then, because the other process may give way first.
+/// this node. The operator is also told only then. The other process may take a new id first, and
+/// without the wait, this node would give up its own needlessly.
 const SINGLE_DENIAL_WAIT: Duration = Duration::from_secs(1);
 
 /// How long the process with the lower session ignores the denials of members that it knows only

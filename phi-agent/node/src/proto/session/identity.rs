@@ -2,7 +2,8 @@
 //!
 //! `web4` has a copy of the state directory of `web3`, and joins `db1` with the same id. `db1`
 //! cannot tell whether this is a clone, or `web3` itself at a new address. So it probes the process
-//! that it knows. A refused copy takes a new id when [`Denials`] says so.
+//! that it knows, and refuses `web4` if that answers. [`Denials`] decides when such refusals make
+//! `web4` take a new id.
 //!
 //! ```text
 //! copy ── Join ──▶ member ── probe ──▶ known process

@@ -24,9 +24,11 @@ use crate::proto::watch::Watch;
 use crate::wire::path::PathNote;
 use crate::wire::record::Packet;
 
-/// How long this node answers Joins at a secondary address with a *call back*: a Hello from its
-/// primary address, which cannot float to another host. A joining node sends two Joins in this
-/// time. NAT may drop the Hello, so later Joins are accepted.
+/// How long this node answers a Join at a secondary address with a Hello from its primary address.
+///
+/// A secondary address may float to another host, and would then no longer lead to this node. So
+/// this *call back* begins a handshake at the primary one. A joining node sends two Joins in this
+/// time. NAT may drop the Hello, so later Joins are accepted, or that node could never join.
 const CALL_BACK_FOR: Duration = Duration::from_millis(450);
 
 /// How long a Join or a call back is remembered after its end. Meanwhile that process gets no other
@@ -37,8 +39,9 @@ const ATTEMPT_MEMORY: Duration = Duration::from_secs(15);
 /// handshakes take the path by which they come.
 const ATTEMPTS_MAX: usize = 64;
 
-/// For this long after a handshake, a Join or Welcome may belong to another handshake that crossed
-/// it. Another address in that message is then no sign that a member has moved.
+/// For this long after a handshake, a Join or Welcome may belong to a second handshake that the
+/// other side began at the same time. Another address in that message is then no sign that a member
+/// has moved. Without this time, a host with two networks could seem to move as it joins.
 const CROSSING_HANDSHAKES_FOR: Duration = Duration::from_millis(500);
 
 /// Unanswered probes after which a member's path counts as broken, so that a handshake at another

@@ -41,15 +41,18 @@ use crate::wire::path::PathNote;
 /// from hundreds of members at once, and their searches must not flood the helpers.
 const ROUNDS_PER_BEAT: usize = 4;
 
-/// The most members on new paths that wait for a second handshake, whose last message, the Welcome,
-/// tells this node its own address. One such answer is enough, so the list can be bounded.
+/// The most members that wait for a second handshake, because they have reached this node by a new
+/// path. This node's listed address may have failed with the old path, and only the last message of
+/// a handshake, the Welcome, names the new one. One Welcome is enough, so the list can be bounded.
 const SWITCHED_MAX: usize = 64;
 
-/// The random members that are asked in one round. Each round draws others, so a few are enough.
+/// The random members that are asked in one round. Each round draws others, so a few are enough,
+/// and more would multiply the traffic when many paths fail at once.
 const RANDOM_HELPERS_PER_ROUND: usize = 2;
 
-/// The pause between two rounds doubles up to this many intervals. Most broken paths have no
-/// alternative, and may stay broken for days.
+/// The pause between two rounds doubles up to this many heartbeat intervals. Most broken paths have
+/// no alternative, and may stay broken for days, so their searches must become cheap. Without a
+/// limit, a path that appears later would be found very late.
 const PAUSE_INTERVALS_MAX: u32 = 64;
 
 /// Unanswered probes after which a search begins for a neighbour that others still hear. Fewer can

@@ -1,4 +1,4 @@
-//! Opens datagrams, and keeps members in touch while their keys differ.
+//! Decrypts datagrams, finds their senders, and keeps members in touch while their keys differ.
 //!
 //! You add a new key to `web1` before `db1` has it. `web1` *seals*, or encrypts, with its newest
 //! key, so `db1` cannot open its heartbeats and would soon call it down. So `db1` answers that it
@@ -40,10 +40,11 @@ use crate::wire::{Cookie, Envelope, Header, Kind, Message, Refusal, Refused, Ses
 /// the keys in a large cluster causes no flood.
 const KEY_TESTS_PER_BEAT: usize = 8;
 
+/// The least time between two new *sessions*, the ids of this process that its datagrams carry.
+///
 /// A process that no member hears may have been restored from a snapshot, so that its datagrams
-/// look like replays. It then takes a new *session*, the id of a process, but at most once in this
-/// time. A link that is broken in one direction looks the same, and a new session does not mend
-/// that.
+/// look like replays. A new session ends that. But a link that is broken in one direction looks the
+/// same, and without this limit, the node would keep taking new sessions in vain.
 const NEW_SESSION_SPACING: Duration = Duration::from_mins(1);
 
 /// A datagram that has been opened, with its sender.

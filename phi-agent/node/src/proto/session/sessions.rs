@@ -1,4 +1,4 @@
-//! Holds the state of the session layer, and limits the challenges that it sends.
+//! Holds the state of all handshakes, and limits the work that unknown senders can cause.
 //!
 //! Any host can send Hellos to `db1`, which begin a handshake. `db1` answers each with a
 //! *challenge*, which tests the sender's address, and costs a keyed hash and a datagram. So `db1`

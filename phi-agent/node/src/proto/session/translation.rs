@@ -1,4 +1,4 @@
-//! Finds the own address of a member that this node has reached through a service address.
+//! Finds the real address of a member that this node has reached through a load-balanced address.
 //!
 //! The *seed* of `web1`, the address through which it is configured to join, is 10.96.0.5, which
 //! the network translates to some member, as a Kubernetes Service does. This time, that is `db1`.
