@@ -14,7 +14,8 @@ use crate::wire::record::{self, CHUNK_BYTES, Chunk, Version};
 /// The room for chunks in one datagram. The rest is needed for the header and the other fields of
 /// the packet.
 const DATAGRAM_ROOM_BYTES: usize = 1_120;
-/// What a chunk and its age take in a datagram, apart from its owners and its content.
+/// The bytes that a chunk and its age take in a datagram, apart from its owners and its content. If
+/// they were not counted, a datagram with many chunks would get too long.
 const CHUNK_OVERHEAD_BYTES: usize = 7;
 /// The most datagrams of one answer, or for one neighbour at a time. It limits the burst that the
 /// receiver must read. The receiver asks for the rest later, when it notices that it lacks records.

@@ -1,4 +1,4 @@
-//! Sends records to one member, so that changing values never take the budget of an alarm.
+//! Sends records to one member, so that a program's frequent updates never delay an alarm.
 //!
 //! A *record* is the data that a member publishes about itself. A program with an embedded member
 //! on `web1` may put new *values*, key-value pairs of its own, into its record all the time. If
