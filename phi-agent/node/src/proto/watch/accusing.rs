@@ -1,4 +1,4 @@
-//! Times this node's own accusation of one member.
+//! Decides when this node repeats its claim that a member does not answer, and who hears it.
 //!
 //! `web1` accuses `db1` of not answering. Datagrams get lost and accusations expire, so `web1`
 //! repeats the accusation to `db1` and its *observers*, the members that watch it, for as long as
@@ -10,8 +10,9 @@ use phi_core::Timestamp;
 
 use crate::wire::Grounds;
 
-/// How often one accusation is told to all neighbours. The repetitions to the accused member and
-/// its observers go on without a limit, and flooding each of them would only add traffic.
+/// How often one accusation is told to all neighbours. The second time makes up for a lost
+/// datagram. The repetitions to the accused member and its observers go on without a limit, and
+/// flooding each of them would only add traffic.
 const FLOODS_MAX: u8 = 2;
 
 /// An accusation that stands.

@@ -1,8 +1,9 @@
 //! Records why this node watches a member, for how long, and when it sends heartbeats to it.
 //!
-//! `web1` watches its neighbour `db1` for as long as the two are neighbours. It may also *take
-//! over* `db7`, because the members that should watch `db7` seem to be lost. That watch must end by
-//! itself, but not while `web1` is accusing `db7`.
+//! `web1` watches the heartbeats of its neighbour `db1` for as long as the two are neighbours. If a
+//! whole rack dies, the members that watch `db7` may die with it, and none would report `db7`. So
+//! `web1` may *take over* that duty. Such a watch must end by itself, but not while `web1` is
+//! accusing `db7` of not answering.
 
 use std::time::Duration;
 

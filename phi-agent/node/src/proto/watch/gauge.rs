@@ -16,18 +16,21 @@ use phi_core::{Heartbeat as Arrival, Timestamp};
 /// The score counts millionths of a bit, so that it needs only integers.
 const SCORE_PER_BIT: u64 = 1_000_000;
 /// The score from which gaps are reported as a hint, which other links must support. With the
-/// default normal loss, it takes four gaps in 140 heartbeats. Normal loss rarely reaches it.
+/// default normal loss, it takes four gaps in 140 heartbeats. Normal loss rarely reaches it, but
+/// would often reach a much lower score, and each report goes to all members.
 const SCORE_TO_REPORT: u64 = 13 * SCORE_PER_BIT;
 /// The score from which this link alone shows a fault: ten gaps in 180 heartbeats. It is so high
-/// that normal loss does not reach it.
+/// that normal loss does not reach it, because the operator would get a false report.
 const SCORE_TO_BE_SURE: u64 = 36 * SCORE_PER_BIT;
-/// The lowest loss that the test is tuned to find. It compares the normal loss with twice as much,
-/// or with a higher multiple if that is needed to reach this value.
+/// The lowest loss that the test is tuned to find, in millionths: 1.6 %. The test compares the
+/// normal loss with twice as much, or with a higher multiple if that is needed to reach this value.
+/// Tuned to a lower loss, it would weigh each gap less, and need more gaps to find a bad link.
 const ABNORMAL_LOSS_PPM_MIN: u64 = 16_000;
 /// The most heartbeats that one gap adds to the reported loss, so that one outage cannot dominate
 /// that figure.
 const LOST_PER_GAP_MAX: u64 = 16;
 /// Heartbeats after which the counts are halved, so that the reported loss follows the recent past.
+/// With far fewer, that figure would rest on a few gaps, and jump.
 const HEARTBEATS_REMEMBERED: u64 = 600;
 /// Heartbeats after a gap for which the link is still *shaky*. A silence on such a link may be more
 /// loss, and so must last longer before it is reported as a cut.

@@ -54,8 +54,9 @@ pub(crate) use turns::free_turn;
 /// the report of each killed agent.
 const ANSWER_WAIT_MIN: Duration = Duration::from_millis(50);
 
-/// A heartbeat whose number is this far below the highest one counts as a duplicate. The detector
-/// could otherwise take a few such old copies for a restart of the member.
+/// A heartbeat whose number is this far below the highest one counts as a duplicate, and not as
+/// late. The φ detector could otherwise take a few such old copies for a restart of the member,
+/// whose numbers begin again at 1.
 const HEARTBEATS_BEHIND_FOR_DUPLICATE: u64 = 32;
 
 /// The watch over one member.

@@ -1,10 +1,10 @@
-//! Counts the probes to one member, from when its heartbeat or its echo is late.
+//! Counts the probes that one member has left unanswered, and times the next one.
 //!
-//! `web1` must not accuse `db1` before `db1` has had several chances to answer. An *echo* is the
-//! part of a heartbeat of `db1` that confirms the last one of `web1`. So it counts the probes since
-//! the last sign of life, which show silence, and those since the last answer, which show
-//! *deafness*: `db1` sends, but does not hear. It also counts *refusals*, the ICMP messages "port
-//! unreachable", and knows when the next probe is due.
+//! `web1` probes `db1` when a heartbeat is late, or when the heartbeats of `db1` stop confirming
+//! those of `web1`. It must not report `db1` before `db1` has had several chances to answer. So
+//! `web1` counts the probes since the last sign of life, which show silence, and those since the
+//! last answer, which show *deafness*: `db1` sends, but does not hear. It also counts *refusals*,
+//! the ICMP messages "port unreachable".
 
 use std::time::Duration;
 
@@ -16,8 +16,9 @@ use crate::proto::timing::{self, Permille};
 /// likely dead by then, and quick probes would only add traffic.
 const QUICK_PROBES_MAX: u32 = 15;
 
-/// How many of the first probes after a sign of life keep their time of sending. The early warning
-/// that a member has gone silent needs those times, up to that of the eighth probe.
+/// How many of the first probes after a sign of life keep their time of sending. Before a member is
+/// declared down, an observer warns all others once its probes have had time to be answered. That
+/// takes up to eight probes, so it needs the times of those.
 const PROBE_TIMES_KEPT: usize = 8;
 
 /// Probes to one member.

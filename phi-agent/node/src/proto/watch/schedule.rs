@@ -34,9 +34,9 @@ pub(crate) const PROBES_MIN: u32 = 4;
 /// causes another probe. One is enough if another member accuses it for the same reason.
 const REFUSALS_MIN: u32 = 2;
 
-/// How many times its backlog an overloaded member gets, on top of the usual wait, before it counts
-/// as deaf. The backlog is how long a probe waits in its socket, and a full socket drops many
-/// probes.
+/// How many times its *backlog*, the time that a probe waits in its socket, an overloaded member
+/// gets on top of the usual wait before it counts as deaf. Once would not be enough, because a full
+/// socket also drops many probes.
 const BACKLOGS_UNTIL_DEAF: u32 = 3;
 
 /// The facts about a member that its watch cannot know, because they depend on other members or on
