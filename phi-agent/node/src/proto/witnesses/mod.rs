@@ -49,8 +49,9 @@ pub(crate) use target::recheck_spacing;
 pub(crate) use witness::LATE_DATAGRAMS_WINDOW;
 use witness::{Round, Witness};
 
-/// How long witnesses check an absent host without services after a program has asked about it.
-/// Such a host gets no trial without a request, because each trial costs records.
+/// How long witnesses check the host of an absent member without services, after a program has
+/// asked about it. The results go to all members, so such a host is checked only on request, and
+/// the checks must end when the program stops asking.
 const REQUEST_LASTS: Duration = Duration::from_mins(1);
 
 /// The state of this layer.

@@ -2,11 +2,12 @@
 //!
 //! Two sites list each other as down, while `hub1` reaches both. *Witnesses* are the members that
 //! connect to the host of an absent agent, to see whether it still runs. Those in one site get no
-//! answer from `b1` in the other, and would call its services failed. `hub1` is not a witness,
-//! because it misses no member. So it *objects*: it probes each member whose host the witnesses
-//! report as failing, and sends them a *vouch*, which says that it still hears that agent. They
-//! then publish that. The data that `hub1` itself publishes would have room for only a few hosts of
-//! the other site.
+//! answer from `b1` in the other, and would call its services failed. `hub1` knows better, but is
+//! not a witness, because it lists `b1` as up.
+//!
+//! So `hub1` *objects*: it probes each member whose host the witnesses report as failing, and sends
+//! them a *vouch*, which says that it still hears that agent. The witnesses then publish that.
+//! `hub1` could not publish it itself, because its own data has room for only a few hosts.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -21,8 +22,9 @@ use crate::proto::table::Table;
 use crate::proto::timing;
 use crate::wire::Span;
 
-/// Unanswered probes in a row that go out even while the witnesses have a vouch. That may be this
-/// node's own, which it must renew. These probes last about as long as a vouch does.
+/// Unanswered probes in a row that this node sends although the witnesses already have a vouch.
+/// That vouch may be this node's own, and would expire without a new answer. These probes last
+/// about as long as a vouch does. After them, a vouch that still stands is another member's.
 const PROBES_TO_RENEW_VOUCH: u32 = 16;
 
 #[derive(Debug, Default)]

@@ -15,9 +15,11 @@ use phi_core::Timestamp;
 
 use super::series::{Series, Spacing};
 
-/// The usual pause between two connects. Three of them fill the 30 s of the rate limit.
+/// The usual pause between two connects. Three of them fill the 30 s of the rate limit. A shorter
+/// pause could trigger that limit, and a longer one would find a closed port later.
 pub(super) const PAUSE: Duration = Duration::from_secs(10);
-/// How long an early connect counts against the budget: the 30 s of the rate limit, with a margin.
+/// How long a connect after a shortened pause counts against the budget: the 30 s of the rate
+/// limit, with a margin. If it were forgotten sooner, the firewall could still be counting it.
 const RATE_LIMIT_WINDOW: Duration = Duration::from_secs(32);
 
 #[derive(Clone, Copy, Debug, Default)]

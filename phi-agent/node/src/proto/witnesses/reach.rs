@@ -1,4 +1,4 @@
-//! Collects the evidence for routing: does a check that has worked before fail now?
+//! Finds out quickly when a server whose agent is absent stops answering, so that proxies drop it.
 //!
 //! The agent of `web2` is absent, and its server stays in the lists of servers that proxies use,
 //! because it still works. If that server then dies, proxies must drop it quickly. Dropping a
@@ -24,8 +24,9 @@ use crate::wire::trial::Outcome;
 /// Connects in a row that must be lost before a witness reports a failure. Fewer would let common
 /// loss cause a stream of reports to all members.
 const LOST_CONNECTS_MIN: u8 = 4;
-/// Intervals without an answer after which an address is reported as gone, and no longer only as
-/// unanswered. A shorter silence may be a blip of the network.
+/// Heartbeat intervals without an answer after which an address is reported as gone, which is
+/// strong evidence against its server. A shorter silence may be a blip of the network, and is
+/// reported only as unanswered.
 const INTERVALS_UNTIL_GONE: u32 = 8;
 
 /// The connects to one address since its last answer. They count even while this node has no

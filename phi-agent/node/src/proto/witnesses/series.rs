@@ -14,10 +14,12 @@ use super::reach::Streak;
 use crate::wire::trial::Outcome;
 
 /// Connects in a row that must fail before the outcome is final. With 30 % loss, one series in 800
-/// does so by chance.
+/// does so by chance. With fewer, a lossy link would make a running host look lost, and more would
+/// delay each failover.
 const MISSES_UNTIL_SETTLED: u8 = 10;
-/// Connects that must fail before the outcome is `Tried`. An address that answers at all has most
-/// likely done so by then.
+/// Connects that must fail for a first, provisional outcome, `Tried`. An address that answers at
+/// all has most likely done so by then. Other members thus hear of the failure before it is final,
+/// and have time to contradict it.
 const MISSES_UNTIL_TRIED: u8 = 3;
 
 /// The pauses between two connects.

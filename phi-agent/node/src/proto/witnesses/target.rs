@@ -1,9 +1,12 @@
 //! Checks one member's host and the ports of its services, and says what to publish about them.
 //!
-//! While the agent of `web2` is up, its neighbour `web1` checks the host only rarely, to learn
-//! whether such connects work at all. As soon as `web1` *misses* that agent, which means that it
-//! probes the agent or does not list it as up, the checks of a host with services become quick.
-//! Their result is then ready when the agent is down.
+//! If the agent of `web2` falls silent, its neighbour `web1` must tell a dead host from a stopped
+//! agent, so it opens TCP connections to that host. A firewall may block those anyway. So `web1`
+//! also checks rarely while the agent is up, to learn whether such connects work at all.
+//!
+//! As soon as `web1` *misses* the agent, which means that it probes the agent or does not list it
+//! as up, the checks of a host with services become quick. Their result is then ready when the
+//! agent is declared down.
 //!
 //! Each published result is a new version of the data that `web1` sends to all members, its
 //! *record*. So `web1` publishes one only when it can decide something.
@@ -34,18 +37,23 @@ use crate::wire::trial::{Outcome, Trial};
 /// The least time between two checks of a missed agent's host while the outcome is open. It is
 /// short, so that enough checks in a row have failed by the time that the agent is down.
 const SPACING_WHILE_OPEN: Duration = Duration::from_millis(250);
-/// The least time between two checks of an absent agent's host once the outcome is known, because
-/// the host may still die or return. It also applies after a lost check while the agent is up.
+/// The least time between two checks of an absent agent's host once the outcome is known. They go
+/// on because the host may still die or return, but slowly, because an absence can last for days.
+/// It also applies after a lost check while the agent is up.
 const SPACING_WHILE_ABSENT: Duration = Duration::from_secs(1);
-/// The time between two checks while the agent is up. They go on because a firewall may change.
+/// The time between two checks while the agent is up. Without them, a new firewall rule would go
+/// unnoticed, and later make a running host look dead. They are rare, because they never end.
 const SPACING_WHILE_UP: Duration = Duration::from_mins(1);
-/// The same for a host without services, whose checks matter only if a program asks about it.
+/// The time between two checks of a host without services while its agent is up. It is longer,
+/// because the result matters only if a program asks about that host.
 const SPACING_WITHOUT_SERVICES: Duration = Duration::from_mins(5);
-/// How long a datagram of an absent agent counts as a sign of life. An agent that hears no member
-/// sends one every 5 s or sooner, so one of them can be lost.
+/// How long a datagram of an absent agent counts as a sign of life, which keeps its host from being
+/// called lost. An agent that hears no member sends one every 5 s or sooner, so one of them can be
+/// lost. A longer time would delay the result if that host then dies.
 const HEARD_FOR: Duration = Duration::from_secs(12);
 /// The most lost host checks in a row that are put down to a lossy link. Further ones suggest that
-/// the host has died, and make this node check its ports at once.
+/// the host has died, and make this node check its ports at once. Without a limit, one long outage
+/// would make later losses look usual, and delay those checks.
 const USUAL_MISSES_MAX: u8 = 3;
 
 /// Returns how often a witness checks a lost host whose agent has this `interval`.

@@ -32,9 +32,9 @@ const OUTSIDERS_PER_HOST: usize = 3;
 /// How many witnesses after the absent member, in the order of ids, can be its outsiders. That
 /// leaves room to skip its neighbours. A member further away need not compute them at all.
 const OUTSIDER_CANDIDATES: usize = 16;
-/// For so long after its graceful leave or after it was declared down, datagrams of an agent are no
+/// For this long after an agent has announced its stop or was declared down, its datagrams are no
 /// sign of life. An agent that stops still repeats its leave, and other datagrams may be on their
-/// way.
+/// way. If those counted, a host that is gone would seem to run for many more seconds.
 pub(crate) const LATE_DATAGRAMS_WINDOW: Duration = Duration::from_secs(1);
 
 #[derive(Debug, Default)]
