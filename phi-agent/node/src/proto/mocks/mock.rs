@@ -17,7 +17,8 @@ use crate::wire::{
     WireState,
 };
 
-/// The heartbeat interval of all mocks, which is the agent's default.
+/// The heartbeat interval of all mocks. It is the agent's default, so the measured costs are those
+/// of a usual cluster.
 pub(super) const INTERVAL: Duration = Duration::from_secs(1);
 /// The version number of each mock's state. It is fixed, because mocks never restart or contradict
 /// a claim.
