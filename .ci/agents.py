@@ -16,6 +16,7 @@ TARGET = Path(os.environ.get("CARGO_TARGET_DIR", Path(__file__).resolve().parent
 PROGRAMS = Path(os.environ.get("PROGRAMS", TARGET / "release"))
 PROGRAM = Path(os.environ.get("PHI_CURRENT", PROGRAMS / "phi"))
 ALARMS = {"suspect", "down", "cut-off", "not-heard", "link-not-heard", "link-not-hearing"}
+UNDECODABLE = ("version", "kind", "body", "unknown-rumor")
 
 
 def until(holds: Callable[[], object], what: str, limit_s: float = 60, step_s: float = 0.1) -> None:
@@ -81,6 +82,17 @@ class Agent:
     def ask(self, request: str, body: str = "") -> Any:
         text = f"{request} HTTP/1.0\r\ncontent-length: {len(body)}\r\n\r\n{body}"
         return json.loads(self.tell("sock", text).partition("\r\n\r\n")[2] or "{}")
+
+    def holds_majority(self) -> bool:
+        return bool(self.ask("GET /v1/self")["majority"]["held"])
+
+    def undecodable(self) -> int:
+        """Returns how many datagrams and rumors this process did not understand."""
+        metrics = self.tell("sock", "GET /metrics HTTP/1.0\r\n\r\n").splitlines()
+        assert metrics, f"{self.name} shows no metrics"
+        labels = [f'reason="{reason}"' for reason in UNDECODABLE]
+        drops = [line for line in metrics if any(label in line for label in labels)]
+        return sum(int(line.split()[-1]) for line in drops)
 
     def events(self) -> list[tuple[float, str, str]]:
         """Returns the time, the kind and the member of each event, also of earlier processes."""

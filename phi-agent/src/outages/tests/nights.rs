@@ -253,7 +253,7 @@ fn the_true_up_time_lies_within_a_narrow_range() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "long: .ci/run"]
 fn long_the_true_up_time_lies_within_a_narrow_range() {
     check_all(3..103);
 }

@@ -65,7 +65,7 @@ fn timelines_come_from_the_whole_record_and_the_search_finds_each_subject() {
 }
 
 #[test]
-#[ignore = "long"]
+#[ignore = "long: .ci/run"]
 fn long_ever_new_names_give_a_bounded_answer_or_an_error_with_advice() {
     let services: Vec<String> = (0..16).map(|number| format!("s{number}")).collect();
     let lives = (0..5_000).flat_map(|second| {
