@@ -258,10 +258,8 @@
 //! [not learnt](Config::with_outage_learning), so they do not delay the next `Down`.
 //!
 //! Two outages with only one heartbeat or burst between them look like a sender that has become
-//! slow. Its timeout is then three such silences, up to the longest silence. That ends as soon as
-//! two of its heartbeats are half an interval to 10 intervals apart. After a series of four outages
-//! that are each within the longest silence, it ends only after 20 intervals without one. So an
-//! extra message from a slow sender causes no false alarm.
+//! slow, so the second one is learnt. The timeout can then stay at 30 intervals for thousands of
+//! heartbeats.
 //!
 //! All other silences are learnt, and can raise the timeout to 30 intervals. So three kinds of
 //! crash loop go unreported, at once or after a few rounds:

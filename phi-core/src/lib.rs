@@ -72,15 +72,15 @@
 //! | intervals until `Down`, after the first heartbeat | 4.4 | 28 |
 //! | after 60 on-time heartbeats | 4.4 | 15 |
 //! | after 3,600 | 3 | 3 |
-//! | after outages of over 10 intervals, once heartbeats are regular | unchanged | unchanged |
-//! | right after [two such outages in a row](guide#outages-and-crash-loops) | 30 | 30 |
+//! | after reported outages of over 10 intervals | unchanged | unchanged |
+//! | after such outages with only one heartbeat between them | up to 30 | up to 30 |
 //! | after one shorter stall | 4.4 | up to 30 |
 //! | after repeated delays | up to 30 | up to 30 |
-//! | false alarms in 10,000 heartbeats | 4.2 | 1.6 |
+//! | false alarms in 10,000 heartbeats | 4.0 | 1.6 |
 //!
 //! These false positive rates are means over 74 recordings that were not used for tuning. They give
 //! equal weight to three types of network: 5G in a moving car, a LAN, and the internet. On 5G
-//! alone, the presets have 12 and 4.3. A fixed timeout of 5 intervals has 8.3, and 25 on 5G.
+//! alone, the presets have 12 and 4.2. A fixed timeout of 5 intervals has 8.3, and 25 on 5G.
 //!
 //! For `responsive`, a stall of n intervals counts as repeated if it recurs within 700 / n
 //! heartbeats. At one heartbeat a second, it learns a stall of 6 s every two minutes, but reports

@@ -7,9 +7,8 @@
 //! Peers::responsive:  the same, but at most the limit of `phi_core::Responsive`
 //! ```
 //!
-//! A suspected silence of more than 10 η is not learnt. If it directly follows another silence of
-//! that length, L is 30 η until the sender is faster again. After a series of four such silences,
-//! each of at most 30 η and at most 20 η apart, that takes 20 η without one.
+//! A suspected silence of more than 10 η is not learnt, unless it directly follows another silence
+//! of that length.
 //!
 //! `Peers` needs the clock of `std` and regular polls, so this uses a `Detector`. A test compares
 //! both.
@@ -28,12 +27,6 @@ pub(super) const THRESHOLD: f64 = 4.0;
 
 /// Only a silence of more periods can be an outage.
 const OUTAGE_PERIODS: u32 = 10;
-
-/// Outages form a series if at most this many periods lie between them.
-const SERIES_GAP_PERIODS: u32 = 20;
-
-/// A series of this many outages is a habit.
-const HABIT_OUTAGES: u8 = 4;
 
 /// Returns both presets, and a fixed timeout that is about as quick as the first.
 pub(crate) fn presets() -> [Entry; 3] {
@@ -72,42 +65,11 @@ struct Preset<M> {
     is_heard: bool,
     /// When the last long silence ended.
     returned: Option<Timestamp>,
-    is_slow: bool,
-    /// How many outages the latest series has, and when the last of them ended.
-    outages: u8,
-    series_end: Timestamp,
 }
 
 impl<M: PresetModel> Preset<M> {
-    fn record(&mut self, arrival: Arrival, is_suspected: bool) {
-        let last = self.detector.last();
-        let is_long =
-            self.is_heard && self.detector.elapsed(arrival.at) > self.period * OUTAGE_PERIODS;
-        let is_outage = is_long && (is_suspected || self.is_slow);
-        if is_outage {
-            let before = if self.is_series_open(last) { self.outages } else { 0 };
-            let is_too_long = self.detector.elapsed(arrival.at) > self.period * 30;
-            self.outages = if is_too_long { 0 } else { before.saturating_add(1) };
-            self.series_end = arrival.at;
-        }
-        let is_habit = self.outages >= HABIT_OUTAGES && self.is_series_open(arrival.at);
-        let has_just_returned =
-            |time| self.returned.is_some_and(|at| time < at.saturating_add(self.period / 2));
-        if is_outage {
-            self.is_slow = has_just_returned(last) || (self.is_slow && is_habit);
-            self.detector.resume(last);
-        } else {
-            self.is_slow &= has_just_returned(arrival.at) || is_habit;
-        }
-        if is_long {
-            self.returned = Some(arrival.at);
-        }
-        self.is_heard = true;
-        self.detector.heartbeat_seq(arrival.sequence, arrival.at);
-    }
-
-    fn is_series_open(&self, time: Timestamp) -> bool {
-        time <= self.series_end.saturating_add(self.period * SERIES_GAP_PERIODS)
+    fn ends_long_silence(&self, arrival: Arrival) -> bool {
+        self.is_heard && self.detector.elapsed(arrival.at) > self.period * OUTAGE_PERIODS
     }
 }
 
@@ -122,28 +84,28 @@ impl<M: PresetModel> ThresholdDetector for Preset<M> {
 
     fn start(period: Nanos) -> Result<Self> {
         let detector = Detector::new(M::of(period.into())?, Timestamp::ORIGIN);
-        Ok(Self {
-            detector,
-            period: period.into(),
-            is_heard: false,
-            returned: None,
-            is_slow: false,
-            outages: 0,
-            series_end: Timestamp::ORIGIN,
-        })
+        Ok(Self { detector, period: period.into(), is_heard: false, returned: None })
     }
 
     fn heartbeat(&mut self, arrival: Arrival) {
-        self.record(arrival, false);
+        if self.ends_long_silence(arrival) {
+            self.returned = Some(arrival.at);
+        }
+        self.is_heard = true;
+        self.detector.heartbeat_seq(arrival.sequence, arrival.at);
     }
 
     fn heartbeat_after_suspicion(&mut self, arrival: Arrival) {
-        self.record(arrival, true);
+        let last = self.detector.last();
+        let is_slow = self.returned.is_some_and(|at| last < at.saturating_add(self.period / 2));
+        if self.ends_long_silence(arrival) && !is_slow {
+            self.detector.resume(last);
+        }
+        self.heartbeat(arrival);
     }
 
     fn timeout(&mut self, threshold: f64) -> Nanos {
-        let shortest = self.period * if self.is_slow { 30 } else { 3 };
-        model::timeout(&self.detector, threshold).max(shortest.into())
+        model::timeout(&self.detector, threshold).max((self.period * 3).into())
     }
 }
 

@@ -6,13 +6,6 @@ use crate::time::{Nanos, Timestamp};
 /// not learning those raises the false alarms on the benchmark's known recordings by a third.
 const OUTAGE_INTERVALS: u64 = 10;
 
-/// Outages form a series if at most this many intervals lie between them. One extra message can
-/// split the silence of a slow sender into two, both too short for an outage.
-const SERIES_GAP_INTERVALS: u64 = 2 * OUTAGE_INTERVALS;
-
-/// A series of this many outages is a habit. A bad link often causes two or three.
-const HABIT_OUTAGES: u8 = 4;
-
 /// The time between two heartbeats, or before the first one.
 #[derive(Clone, Copy, Debug, Default)]
 pub(super) struct Absence {
@@ -35,60 +28,19 @@ impl Absence {
         Self { from: from.unwrap_or_default(), to, is_long, is_stamped }
     }
 
-    /// Returns whether this is long enough for an outage.
-    pub(super) const fn is_long(&self) -> bool {
-        self.is_long
-    }
-
-    pub(super) const fn start(&self) -> Timestamp {
-        self.from
-    }
-
-    pub(super) const fn length(&self) -> Nanos {
-        self.to.saturating_since(self.from)
-    }
-
-    /// Returns whether this was long, and only one heartbeat or burst has followed until `time`.
-    pub(super) const fn is_barely_over(&self, time: Timestamp, interval: Nanos) -> bool {
-        self.is_long && time.saturating_since(self.to).get() < interval.get() / 2
-    }
-
-    /// Keeps the next absence from forming a rhythm with this one, because its cause is known.
-    pub(super) const fn end_rhythm(&mut self) {
-        self.is_long = false;
+    /// Returns whether this looks like an outage, given the absence `before` it.
+    ///
+    /// Two long ones with only one heartbeat or burst between them are the rhythm of a slow sender.
+    pub(super) const fn is_outage(&self, before: &Self, interval: Nanos) -> bool {
+        let presence = self.from.saturating_since(before.to);
+        let is_rhythm = before.is_long && presence.get() < interval.get() / 2;
+        self.is_long && !is_rhythm
     }
 
     /// Returns whether an arrival at `time` shows that the end of this absence was in the future.
     pub(super) fn is_refuted_by(&self, time: Timestamp, interval: Nanos) -> bool {
         let is_before_end = self.to.saturating_since(time).get() > interval.get() / 2;
         self.is_stamped && time >= self.from && is_before_end
-    }
-}
-
-/// The latest outages that followed each other closely.
-#[derive(Clone, Copy, Debug, Default)]
-pub(super) struct Series {
-    outages: u8,
-    /// When the last of them ended.
-    end: Timestamp,
-}
-
-impl Series {
-    /// Records an `outage` of a peer that is always down after the `longest` silence.
-    pub(super) fn record(&mut self, outage: Absence, interval: Nanos, longest: Nanos) {
-        let before = if self.is_open(outage.from, interval) { self.outages } else { 0 };
-        // No wait would cover a longer outage, so it is no reason to keep waiting.
-        self.outages = if outage.length() > longest { 0 } else { before.saturating_add(1) };
-        self.end = outage.to;
-    }
-
-    /// Returns whether the series is a habit that may still go on at `time`.
-    pub(super) const fn is_habit(&self, time: Timestamp, interval: Nanos) -> bool {
-        self.outages >= HABIT_OUTAGES && self.is_open(time, interval)
-    }
-
-    const fn is_open(&self, time: Timestamp, interval: Nanos) -> bool {
-        time.saturating_since(self.end).get() <= interval.get().saturating_mul(SERIES_GAP_INTERVALS)
     }
 }
 

@@ -2,13 +2,13 @@
 //!
 //! A silence is measured up to the [horizon](super::pauses), not up to now.
 
-use super::absence::{Absence, Series};
+use super::absence::Absence;
 use super::config::Config;
 use super::recount::Recount;
 use super::timers::NEVER;
 use crate::detector::Detector;
 use crate::model::Model;
-use crate::model::responsive::{Responsive, SHORTEST_INTERVALS};
+use crate::model::responsive::Responsive;
 use crate::phi::Phi;
 use crate::time::{Nanos, Timestamp};
 
@@ -59,14 +59,11 @@ pub(super) struct Peer {
     learnt: Timestamp,
     contact: Contact,
     interval: Nanos,
-    /// The shortest silence, at this peer's interval. A slow sender has a longer one.
+    /// The shortest silence, at this peer's interval.
     shortest: Nanos,
-    /// Only a shorter gap can take the common path. This is zero for a slow sender.
-    common_gap: Nanos,
     recount: Recount,
     /// The last silence that ended clearly late.
     absence: Absence,
-    series: Series,
     /// Whether the caller has said that the peer is down, since its last heartbeat.
     is_marked_down: bool,
     state: State,
@@ -88,10 +85,8 @@ impl Peer {
             contact: Contact::Unheard,
             interval: config.interval,
             shortest: config.shortest,
-            common_gap: clearly_late_from(config.interval),
             recount: Recount::default(),
             absence: Absence::default(),
-            series: Series::default(),
             is_marked_down: false,
             state: State::Awaited,
             in_a_row: 0,
@@ -114,7 +109,7 @@ impl Peer {
     pub(super) fn try_heartbeat(&mut self, beat: Beat) -> bool {
         if (self.state != State::Up && !self.is_clearly_up(beat.since))
             || beat.at < self.detector.last()
-            || self.gap(beat.at) >= self.common_gap
+            || self.is_clearly_late(beat.at)
         {
             return false;
         }
@@ -148,20 +143,10 @@ impl Peer {
         let in_a_row = before.saturating_add(counts.into());
         let absence = Absence::new(self.heard(), beat.at, beat.is_stamped, self.interval);
         let was_absent = self.is_clearly_late(beat.at);
-        // The wait for a slow sender keeps it from being late, but must not be learnt either.
-        let is_outage = absence.is_long() && (is_late || self.is_slow()) && !config.learns_outages;
-        if is_outage {
+        if is_late && !config.learns_outages && absence.is_outage(&self.absence, self.interval) {
             self.skip_silence();
         }
         if self.try_accept(beat, horizon) {
-            if is_outage {
-                self.series.record(absence, self.interval, config.longest_at(self.interval));
-            }
-            if is_outage && self.absence.is_barely_over(absence.start(), self.interval) {
-                self.slow_down(absence.length(), config);
-            } else if self.is_slow() && !self.may_still_be_slow(beat.at) {
-                self.reset_limits(config);
-            }
             self.is_marked_down = false;
             self.end_recount(beat);
             if self.state != State::Up && counts {
@@ -177,39 +162,6 @@ impl Peer {
         if was_absent && self.detector.last() == beat.at {
             self.absence = absence;
         }
-    }
-
-    /// Waits for the peer as if this `silence` were its interval, until it sends more often again.
-    ///
-    /// Two outages with only one heartbeat or burst between them are the rhythm of a slow sender.
-    /// The model would remember that for hours, and so delay the report of a later crash.
-    fn slow_down(&mut self, silence: Nanos, config: &Config) {
-        let wait = Nanos::new(silence.get().saturating_mul(SHORTEST_INTERVALS.into()));
-        self.shortest =
-            wait.max(config.shortest_at(self.interval)).min(config.longest_at(self.interval));
-        self.common_gap = Nanos::ZERO;
-    }
-
-    fn is_slow(&self) -> bool {
-        self.common_gap == Nanos::ZERO
-    }
-
-    /// Returns whether a heartbeat `at` this time fits a slow sender: it is part of the burst after
-    /// an outage, or may be an extra message of a peer that has been slow for a while.
-    const fn may_still_be_slow(&self, at: Timestamp) -> bool {
-        self.absence.is_barely_over(at, self.interval) || self.series.is_habit(at, self.interval)
-    }
-
-    /// Keeps the outages so far from making the peer a slow sender, because their cause is known.
-    fn end_rhythm(&mut self) {
-        self.absence.end_rhythm();
-        self.series = Series::default();
-    }
-
-    /// Sets the limits of a peer that keeps its interval.
-    fn reset_limits(&mut self, config: &Config) {
-        self.shortest = config.shortest_at(self.interval);
-        self.common_gap = clearly_late_from(self.interval);
     }
 
     /// Returns whether a message counts as one more heartbeat in a row.
@@ -323,7 +275,7 @@ impl Peer {
         if is_refuted {
             self.detector.rewind(beat.at);
             self.since = beat.since;
-            (self.absence, self.series) = (Absence::default(), Series::default());
+            self.absence = Absence::default();
             self.counted = Timestamp::ORIGIN; // `beat` is no part of a burst with the wrong one
         }
         is_refuted
@@ -332,7 +284,6 @@ impl Peer {
     /// Makes the peer late until its next heartbeat.
     pub(super) fn mark_down(&mut self) {
         self.is_marked_down = true;
-        self.end_rhythm();
         // This also keeps the next heartbeat off the common path, which would not clear the mark.
         self.skip_silence();
     }
@@ -340,7 +291,6 @@ impl Peer {
     /// Accepts any number next, and does not learn the current silence.
     pub(super) fn mark_restarted(&mut self) {
         self.detector.restart(self.detector.last());
-        self.end_rhythm();
         self.recount.clear();
     }
 
@@ -362,7 +312,7 @@ impl Peer {
 
     #[inline]
     const fn is_clearly_late(&self, at: Timestamp) -> bool {
-        self.gap(at).get() >= clearly_late_from(self.interval).get()
+        self.gap(at).get() > self.interval.get() + self.interval.get() / 2
     }
 
     #[inline]
@@ -429,8 +379,7 @@ impl Peer {
     /// Scales the limits and what was learnt to another interval.
     pub(super) fn set_interval(&mut self, interval: Nanos, config: &Config) {
         self.detector.model_mut().rescale(self.interval, interval);
-        self.interval = interval;
-        self.reset_limits(config);
+        (self.interval, self.shortest) = (interval, config.shortest_at(interval));
     }
 
     /// Returns the state at `horizon`.
@@ -552,9 +501,4 @@ impl Peer {
         let model = self.detector.model();
         if config.is_responsive { model } else { model.calibrated() }
     }
-}
-
-/// Returns the shortest gap that is more than 1.5 intervals.
-const fn clearly_late_from(interval: Nanos) -> Nanos {
-    Nanos::new(interval.get() + interval.get() / 2 + 1)
 }

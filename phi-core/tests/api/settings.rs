@@ -110,40 +110,19 @@ async fn an_open_gap_is_a_pause_for_at_most_30_intervals_of_the_peer() {
     assert_eq!([30, 31, 1_800, 1_801].map(up_after), [&[0, 1, 2][..], &[1, 2], &[1, 2], &[]]);
 }
 
+/// Goal: what the README says about the timeout half an hour after two outages.
 #[tokio::test(start_paused = true)]
-async fn outages_with_single_heartbeats_between_them_do_not_delay_a_later_crash() {
-    for (outages, seconds, reported, heartbeats) in
-        [(2, 60, 2, 1), (10, 60, 10, 1), (3, 20, 2, 1), (10, 20, 2, 21)]
-    {
-        for preset in [Peers::new, Peers::responsive] {
-            let mut peers = preset(SECOND);
-            hear(&mut peers, 3_600).await;
-            assert_eq!(downs_in_loop(&mut peers, outages, seconds).await, reported);
-            hear(&mut peers, heartbeats).await;
-            assert_eq!(timeout(&peers), SECOND * 3);
-        }
-    }
-}
-
-/// Hears one heartbeat after each outage. Returns how often the peer went down.
-async fn downs_in_loop(peers: &mut Peers<u8>, outages: u32, seconds: u32) -> usize {
-    let mut downs = 0;
-    for _ in 0..outages {
-        downs += listen(peers, 10 * seconds).await;
-        peers.heartbeat(0);
-        changes(peers);
-    }
-    downs
-}
-
-#[tokio::test(start_paused = true)]
-async fn a_known_restart_is_no_slow_sender() {
-    let mut peers = Peers::responsive(SECOND);
-    hear(&mut peers, 60).await;
-    for _ in 0..5 {
-        assert_eq!(listen(&mut peers, 200).await, 1);
-        peers.mark_restarted(&0);
-        peers.heartbeat(0);
+async fn two_outages_delay_a_later_crash_only_if_a_single_heartbeat_lay_between_them() {
+    let default = Config::for_interval(SECOND).expect("valid");
+    let capped = default.with_silence(SECOND * 3, SECOND * 7).expect("valid");
+    for (config, heartbeats, seconds) in [(default, 2, 3), (default, 1, 30), (capped, 1, 7)] {
+        let mut peers = Peers::with_config(config);
+        hear(&mut peers, 3_600).await;
+        assert_eq!(listen(&mut peers, 600).await, 1);
+        hear(&mut peers, heartbeats).await;
+        assert_eq!(listen(&mut peers, 600).await, 1);
+        hear(&mut peers, 1_800).await;
+        assert_eq!(timeout(&peers), SECOND * seconds, "{heartbeats} heartbeats");
     }
 }
 

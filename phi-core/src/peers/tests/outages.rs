@@ -29,17 +29,6 @@ impl Program {
         self.changes_until(self.now)
     }
 
-    /// Hears 240 periods of 15 s, with one more message at `offset` in one of `every` periods.
-    /// Returns how often the peer was down.
-    fn downs_with_extras(&mut self, every: u64, offset: u64) -> usize {
-        for _ in 0..240 / every {
-            (1..every).for_each(|_| self.hear_after(15_000, None));
-            self.hear_after(offset, None);
-            self.hear_after(15_000 - offset, None);
-        }
-        self.take_changes().iter().filter(|change| **change == Change::Down(1)).count()
-    }
-
     /// Hears 60 rounds of a `silence` and then `beats` heartbeats that are `apart`. Returns how
     /// often the peer was down.
     fn downs_in_loop(&mut self, mut silence: impl FnMut() -> u64, beats: u64, apart: u64) -> usize {
@@ -96,20 +85,6 @@ fn busy_and_slowed_peers_raise_few_alarms() {
             let jittered = || within(&mut draw, silence..silence + 100);
             let downs = punctual(config, HOUR).downs_in_loop(jittered, beats, apart);
             assert!((1..=4).contains(&downs), "seed {seed}: {downs} for {silence} ms, {beats}");
-        }
-    }
-}
-
-/// Method: the peer sends every 15 s, and one more message in every few of these periods.
-#[test]
-fn extra_messages_of_a_slow_sender_raise_no_more_alarms() {
-    for config in [responsive(), config()] {
-        for (every, offset) in [(20, 2_000), (20, 7_000), (20, 14_000), (3, 2_000), (2, 2_000)] {
-            let mut program = punctual(config, HOUR);
-            let downs = program.downs_with_extras(every, offset);
-            assert!(downs <= if every == 20 { 2 } else { 5 }, "{downs} for {every}, {offset}");
-            assert_eq!(program.downs_with_extras(every, offset), 0, "{every}, {offset}");
-            assert_eq!(program.time_to_down(), 30_000);
         }
     }
 }
