@@ -61,6 +61,8 @@ pub(super) struct Peer {
     interval: Nanos,
     /// The shortest silence, at this peer's interval.
     shortest: Nanos,
+    /// A longer gap is clearly late. Each heartbeat needs this, so it is computed only once.
+    punctual_max: Nanos,
     recount: Recount,
     /// The last silence that ended clearly late.
     absence: Absence,
@@ -85,6 +87,7 @@ impl Peer {
             contact: Contact::Unheard,
             interval: config.interval,
             shortest: config.shortest,
+            punctual_max: punctual_max(config.interval),
             recount: Recount::default(),
             absence: Absence::default(),
             is_marked_down: false,
@@ -312,7 +315,7 @@ impl Peer {
 
     #[inline]
     const fn is_clearly_late(&self, at: Timestamp) -> bool {
-        self.gap(at).get() > self.interval.get() + self.interval.get() / 2
+        self.gap(at).get() > self.punctual_max.get()
     }
 
     #[inline]
@@ -380,6 +383,7 @@ impl Peer {
     pub(super) fn set_interval(&mut self, interval: Nanos, config: &Config) {
         self.detector.model_mut().rescale(self.interval, interval);
         (self.interval, self.shortest) = (interval, config.shortest_at(interval));
+        self.punctual_max = punctual_max(interval);
     }
 
     /// Returns the state at `horizon`.
@@ -501,4 +505,9 @@ impl Peer {
         let model = self.detector.model();
         if config.is_responsive { model } else { model.calibrated() }
     }
+}
+
+/// Returns 1.5 intervals.
+const fn punctual_max(interval: Nanos) -> Nanos {
+    Nanos::new(interval.get() + interval.get() / 2)
 }
