@@ -97,18 +97,39 @@ fn the_second_failover_comes_whatever_has_become_of_the_first_primary() {
     }
 }
 
-/// Method: the host reboots so quickly that its server never counts as failed, and the server does
-/// not come back. Its agent finds the port closed.
+/// Method: the host reboots so quickly that its service never counts as failed, and the service
+/// does not come back.
 #[test]
-fn a_server_that_a_quick_reboot_has_ended_does_not_hold_up_the_next_failover() {
-    let mut fleet = Fleet::new(2, Some(80));
-    fleet.net.kill(1);
-    fleet.publish(1, vec![web(Some(80), AgentRestarted)]);
-    fleet.start(1);
-    fleet.pass(5);
-    for (host, reason) in [(1, Silent), (2, Killed)] {
-        fleet.publish(host, vec![web(Some(80), reason)]);
-        fleet.pass(3);
+fn a_service_that_a_reboot_has_ended_does_not_hold_up_the_next_failover() {
+    for port in [Some(80), None] {
+        let mut fleet = Fleet::new(2, port);
+        fleet.net.kill(1);
+        fleet.publish(1, vec![web(port, AgentRestarted)]);
+        fleet.start(1);
+        fleet.pass(5);
+        for (host, reason) in [(1, Silent), (2, Killed)] {
+            fleet.publish(host, vec![web(port, reason)]);
+            fleet.pass(3);
+        }
+        assert_eq!(fleet.has_failed(3, "/web"), Some(true), "{port:?}");
     }
-    assert_eq!(fleet.has_failed(3, "/web"), Some(true));
+}
+
+/// Method: the port has never accepted a connection, so the agent cannot judge the service by it.
+#[test]
+fn a_lost_reporter_holds_up_the_failover_if_its_agent_restarts_before_or_after() {
+    for (at_restart, port) in [(Alive, None), (Silent, None), (Alive, Some(53))] {
+        let mut fleet = Fleet::new(2, port);
+        fleet.publish(1, vec![web(port, at_restart)]);
+        fleet.pass(3);
+        fleet.stop(&[1]);
+        fleet.publish(1, vec![web(port, AgentRestarted)]);
+        fleet.start(1);
+        for (host, reason) in [(1, at_restart), (1, Silent), (2, Killed)] {
+            fleet.pass(3);
+            fleet.publish(host, vec![web(port, reason)]);
+        }
+        fleet.pass(3);
+        assert_eq!(fleet.has_failed(3, "/web"), None, "{at_restart:?}, {port:?}");
+    }
 }
