@@ -2,7 +2,7 @@
 
 use super::*;
 use crate::readiness::Tracker;
-use crate::services::ServiceReason::{Alive, Ended, Exited, HostExpired, Killed};
+use crate::services::ServiceReason::{AgentRestarted, Alive, Ended, Exited, HostExpired, Killed};
 
 impl Fleet {
     fn let_expire(&mut self, host: u16) {
@@ -74,6 +74,20 @@ fn its_services_are_down_unless_they_had_ended_and_serve_again_when_its_agent_is
     }
     fleet.start(1);
     fleet.pass(5);
+    assert_eq!(fleet.list(3), [1, 2]);
+}
+
+#[test]
+fn its_server_returns_to_the_lists_only_when_its_agent_has_checked_it() {
+    let mut fleet = Fleet::new(2, Some(80));
+    fleet.stop(&[1]);
+    fleet.let_expire(1);
+    fleet.publish(1, vec![Service { was_up: true, ..web(Some(80), AgentRestarted) }]);
+    fleet.start(1);
+    fleet.pass(3);
+    assert_eq!(fleet.list(3), [2]);
+    fleet.publish(1, vec![web(Some(80), Alive)]);
+    fleet.pass(3);
     assert_eq!(fleet.list(3), [1, 2]);
 }
 

@@ -69,24 +69,28 @@ fn a_new_proxy_lists_a_server_whose_agent_is_stopped_also_after_a_restart() {
     }
 }
 
+/// Method: the other hosts count two containers and mark them, but never list a single live one.
 #[test]
 fn no_restart_of_a_host_lists_the_server_of_a_stopped_container_behind_another_host() {
-    let mut fleet = Fleet::new(1, Some(80));
-    fleet.net.partition(&[11, 12], &[1, 2, 3, 5], true);
-    for container in [11, 12] {
-        fleet.publish(container, vec![web(Some(80), ServiceReason::Alive)]);
-        fleet.start(container);
-    }
-    fleet.pass(35);
-    assert_eq!(fleet.list(4), [1, 11, 12]);
-    fleet.stop(&[11]);
-    for host in [2, 3, 11] {
-        if host != 11 {
-            fleet.stop(&[host]);
+    for containers in [&[11][..], &[11, 12]] {
+        let mut fleet = Fleet::new(1, Some(80));
+        fleet.net.partition(containers, &[1, 2, 3, 5], true);
+        for &container in containers {
+            fleet.publish(container, vec![web(Some(80), ServiceReason::Alive)]);
+            fleet.start(container);
         }
-        fleet.start(host);
-        fleet.pass(10);
-        assert_eq!([fleet.list(2), fleet.list(3)], [[1], [1]], "after n{host}");
+        fleet.pass(35);
+        assert_eq!(fleet.list(4), [&[1], containers].concat());
+        fleet.stop(&[11]);
+        for host in [2, 3, 11] {
+            if host != 11 {
+                fleet.stop(&[host]);
+            }
+            fleet.start(host);
+            fleet.pass(10);
+            let lists = [fleet.list(2), fleet.list(3)];
+            assert_eq!(lists, [[1], [1]], "{containers:?}, after n{host}");
+        }
     }
 }
 
