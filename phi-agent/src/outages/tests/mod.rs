@@ -302,6 +302,7 @@ const fn state_of(reason: ServiceReason) -> ServiceState {
         | Why::Killed
         | Why::CheckFailed
         | Why::CheckTimeout
+        | Why::HostExpired
         | Why::HostUnreachable
         | Why::PortClosed
         | Why::Overdue => ServiceState::Down,

@@ -40,6 +40,20 @@ fn a_dead_host_is_out_from_its_silence_and_its_row_covers_the_services_lost_with
 }
 
 #[test]
+fn the_server_of_an_expired_host_stays_unknown_if_that_host_has_outlived_its_agent() {
+    for (host, reason, expected) in
+        [(Host::Refusing, AgentAbsent, (0.0, 100.0)), (Host::Dead, HostUnreachable, (100.0, 0.0))]
+    {
+        let mut agent = Agent::with(&["db/pg"]);
+        agent.host("db", host).service("db/pg", reason).run(40);
+        agent.service("db/pg", ServiceReason::HostExpired).run(60);
+        let view = agent.answer("db/pg", 0, 100);
+        let figure = figure(&view, "db/pg");
+        assert_eq!((figure.unplanned_s, figure.unknown_s), expected, "{host:?}");
+    }
+}
+
+#[test]
 fn a_whole_service_is_up_while_one_instance_is() {
     let mut agent = Agent::with(&["a/web", "b/web"]);
     agent.service("a/web", Killed).run(30).service("b/web", Ended).run(10);
