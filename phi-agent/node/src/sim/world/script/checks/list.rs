@@ -132,7 +132,10 @@ impl Lists {
         if !is_listed {
             self.left_out.insert(key, ledger.now);
         }
-        let is_gone = !host.is_member() && ledger.since(host.agent.at) > OUT_WITHIN;
+        // A host without a running seed can still join, if a member greets an address that it
+        // remembers. Its server is then rightly listed.
+        let has_left = matches!(host.agent.state, Agent::Left | Agent::Forgotten);
+        let is_gone = has_left && ledger.since(host.agent.at) > OUT_WITHIN;
         if is_listed && (is_gone || host.has_expired(ledger.now)) {
             return Err(format!("lists {target:?}, whose host has left or expired"));
         }
@@ -303,8 +306,13 @@ impl<'a> Look<'a> {
         let (started, changed) = (self.reader.agent.at, changed_at(host));
         let checks_port = own.has_port && own.watch != Watch::Heartbeats;
         let unchecked_for = if checks_port { FIRST_CHECK } else { FIRST_REPORT };
+        // An agent that saw the port open finds it closed, and a new reader soon hears of that.
+        let has_old_agent = (self.ledger.hosts.iter())
+            .any(|other| other.runs() && Some(other.agent.at) < own.broken_since);
+        let lacks_evidence =
+            !own.has_port || !has_old_agent || self.ledger.since(started.max(changed)) < OUT_WITHIN;
         let own_excuse = match host.agent.state {
-            Agent::Killed => Excuse::KilledWhileHung.when(started >= changed),
+            Agent::Killed => Excuse::KilledWhileHung.when(started >= changed && lacks_evidence),
             Agent::Stopped | Agent::Crashed => {
                 Excuse::HostAnswers.when(!own.has_port && host.power.state == Power::On)
             }
@@ -316,8 +324,9 @@ impl<'a> Look<'a> {
         };
         let is_booting =
             !host.runs() && host.power.state == Power::On && host.power.at > host.agent.at;
+        let is_new_reader = Some(started) >= own.broken_since;
         own_excuse
-            .or_else(|| Excuse::BootingHost.when(is_booting && Some(started) >= own.broken_since))
+            .or_else(|| Excuse::BootingHost.when(is_booting && is_new_reader && lacks_evidence))
             .or_else(|| Excuse::BadDisk.when(self.ledger.now < own.deadline_lost_until))
             .or_else(|| Excuse::TooFewRemain.when(self.is_kept(server)))
             .or_else(|| {
