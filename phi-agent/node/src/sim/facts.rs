@@ -6,7 +6,7 @@ use super::history::State;
 use crate::ident::Incarnation;
 
 /// The truth about one host.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[expect(clippy::struct_excessive_bools, reason = "each one is independent of the others")]
 pub(super) struct Fact {
     pub(super) phase: Phase,
@@ -58,9 +58,10 @@ impl Fact {
 }
 
 /// What became of a member's process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) enum Phase {
     /// It never started.
+    #[default]
     Absent,
     Running,
     /// It was told to leave, but still exists.

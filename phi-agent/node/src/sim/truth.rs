@@ -16,7 +16,7 @@ use crate::ident::{Incarnation, NodeId};
 const FRESH_MAX: Duration = Duration::from_secs(1);
 
 /// The truth about a world.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Default)]
 pub(super) struct Truth {
     pub(super) now: Timestamp,
     /// How often a member has joined, left or was forgotten by force.
@@ -65,25 +65,14 @@ impl Truth {
     pub(super) fn new(ids: &[NodeId], now: Timestamp) -> Self {
         let count = ids.len();
         let fact = Fact {
-            phase: Phase::Absent,
             since: now,
-            disturbances: 0,
-            firewalls: 0,
-            pauses: 0,
-            overloads: 0,
             calm_since: now,
             steady_since: now,
-            highest: Incarnation::default(),
-            own: Incarnation::default(),
             own_since: now,
             record_since: now,
             last_word: now,
             misled: now,
-            sessions: 0,
-            forgot: false,
-            unaccountable: false,
-            known: None,
-            has_joined: false,
+            ..Fact::default()
         };
         let mut by_id = BTreeMap::new();
         for (index, id) in ids.iter().enumerate() {
@@ -91,19 +80,14 @@ impl Truth {
         }
         Self {
             now,
-            turnover: 0,
-            own_seeds: BTreeMap::new(),
-            exposed_to_lies: BTreeSet::new(),
             facts: vec![fact; count],
-            faults: 0,
             quiet_since: now,
-            impairments: 0,
             unimpaired_since: now,
             cuts_changed: now,
             by_id,
-            replaced: BTreeSet::new(),
             ways: vec![Way { open_since: now, ..Way::default() }; count * count],
             views: vec![None; count * count],
+            ..Self::default()
         }
     }
 

@@ -24,7 +24,7 @@ use crate::sim::truth::Truth;
 /// How long an observer may report an older refutation than the newest one.
 const BEHIND_MAX: Duration = Duration::from_secs(5);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Agreement {
     within: Duration,
     /// So many of the first hosts are the seeds, unless a host has its own.
@@ -56,13 +56,7 @@ impl Majority {
 
 impl Agreement {
     pub(super) fn new(within: Duration, seeds: usize) -> Self {
-        Self {
-            within,
-            seeds,
-            reported: BTreeSet::new(),
-            behind: BTreeMap::new(),
-            majority: Majority::default(),
-        }
+        Self { within, seeds, ..Self::default() }
     }
 
     /// Returns what is wrong with the entry that `observer` has for `subject`.

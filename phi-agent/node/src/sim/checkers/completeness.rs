@@ -24,7 +24,7 @@ const STALL_MEMORY: u32 = 60;
 /// it then asks one last time.
 const ALONE_WITHIN: u32 = 17;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Completeness {
     within: Duration,
     interval: Duration,
@@ -37,13 +37,7 @@ pub(super) struct Completeness {
 
 impl Completeness {
     pub(super) fn new(within: Duration, interval: Duration) -> Self {
-        Self {
-            within,
-            interval,
-            stalled_at: None,
-            reported: BTreeSet::new(),
-            waits: WaitLog::default(),
-        }
+        Self { within, interval, ..Self::default() }
     }
 
     /// Returns the limit for a verdict that would be due now.

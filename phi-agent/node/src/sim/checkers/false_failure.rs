@@ -11,7 +11,7 @@ use super::{Checker, Report};
 use crate::sim::history::{Answer, Observation, Plan, ProgramFact};
 use crate::sim::truth::Truth;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct FalseFailure {
     calm_for: Duration,
     /// Since when each program works, and has no excuse.
@@ -30,14 +30,7 @@ pub(super) struct FalseFailure {
 
 impl FalseFailure {
     pub(super) fn new(calm_for: Duration) -> Self {
-        Self {
-            calm_for,
-            works_since: BTreeMap::new(),
-            plans: BTreeMap::new(),
-            known_until: BTreeMap::new(),
-            confirmed: ConfirmedPlans::default(),
-            addresses: BTreeMap::new(),
-        }
+        Self { calm_for, ..Self::default() }
     }
 
     fn on_program(&mut self, it: ProgramFact, truth: &Truth) {

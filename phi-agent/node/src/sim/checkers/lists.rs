@@ -10,7 +10,7 @@ use crate::sim::history::Observation;
 use crate::sim::listing::{Listed, Listing, Turn};
 use crate::sim::truth::Truth;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Lists {
     /// `None` on a network that is always bad.
     within: Option<Duration>,
@@ -26,13 +26,8 @@ pub(super) struct Lists {
 type Sum = BTreeMap<(NodeId, u64), Listed>;
 
 impl Lists {
-    pub(super) const fn new(within: Option<Duration>) -> Self {
-        Self {
-            within,
-            sums: BTreeMap::new(),
-            published: BTreeMap::new(),
-            reported: BTreeSet::new(),
-        }
+    pub(super) fn new(within: Option<Duration>) -> Self {
+        Self { within, ..Self::default() }
     }
 
     /// Returns what is wrong with the events of `listing`, at any time.

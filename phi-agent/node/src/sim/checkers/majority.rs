@@ -21,7 +21,7 @@ use crate::sim::history::{Observation, State};
 use crate::sim::scenario::Bounds;
 use crate::sim::truth::Truth;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct MajorityReturns {
     bounds: Bounds,
     /// How each member counted in its last turn.
@@ -67,15 +67,8 @@ impl Links {
 }
 
 impl MajorityReturns {
-    pub(super) const fn new(bounds: Bounds) -> Self {
-        Self {
-            bounds,
-            counts: BTreeMap::new(),
-            cut_off_at: BTreeMap::new(),
-            reported: BTreeSet::new(),
-            wrong_records: BTreeSet::new(),
-            is_in_force: false,
-        }
+    pub(super) fn new(bounds: Bounds) -> Self {
+        Self { bounds, ..Self::default() }
     }
 
     fn check_all(&mut self, truth: &Truth, report: Report<'_>) {

@@ -26,7 +26,7 @@ use crate::sim::truth::Truth;
 /// How long a datagram can be on its way, or wait in a socket.
 const IN_FLIGHT: Duration = Duration::from_secs(5);
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct SplitBrain {
     bounds: Bounds,
     /// The count of joins and leaves when all members last knew each other.
@@ -46,17 +46,8 @@ pub(super) struct SplitBrain {
 }
 
 impl SplitBrain {
-    pub(super) const fn new(bounds: Bounds) -> Self {
-        Self {
-            bounds,
-            converged: None,
-            removed_twins: BTreeSet::new(),
-            held: BTreeMap::new(),
-            cut_off_since: BTreeMap::new(),
-            holders: BTreeSet::new(),
-            sides: Vec::new(),
-            sides_at: Timestamp::ORIGIN,
-        }
+    pub(super) fn new(bounds: Bounds) -> Self {
+        Self { bounds, ..Self::default() }
     }
 
     fn has_converged(&self, truth: &Truth) -> bool {

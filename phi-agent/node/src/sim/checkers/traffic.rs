@@ -42,7 +42,7 @@ fn burst_bytes(repair_bytes: u64, window: Duration) -> u64 {
     above_steady.min(REPAIR_BURST)
 }
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Traffic {
     interval: Duration,
     /// How long after the last fault the traffic must be normal. `None` if the network is bad even
@@ -63,17 +63,7 @@ pub(super) struct Traffic {
 
 impl Traffic {
     pub(super) fn new(hosts: usize, interval: Duration, normal_within: Option<Duration>) -> Self {
-        let (sent, programs) = (vec![0; hosts], BTreeMap::new());
-        Self {
-            interval,
-            normal_within,
-            since: None,
-            sent,
-            repair_bytes: BTreeMap::new(),
-            collectors: BTreeSet::new(),
-            programs,
-            changed: None,
-        }
+        Self { interval, normal_within, sent: vec![0; hosts], ..Self::default() }
     }
 
     fn end_window(&mut self, truth: &Truth, report: Report<'_>) {
