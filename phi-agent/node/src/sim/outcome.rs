@@ -17,7 +17,7 @@ use crate::ident::Incarnation;
 use crate::proto::{Majority, WaitReason};
 
 /// The outcome of one run.
-#[derive(Clone, Debug, PartialEq, Serialize)]
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Outcome {
     /// The name of the scenario.
@@ -93,23 +93,14 @@ impl Death {
 /// The figures of a run in progress.
 #[derive(Debug, Default)]
 pub(super) struct Tally {
-    pub(super) occurred: BTreeMap<&'static str, u64>,
-    pub(super) waits: BTreeMap<&'static str, u64>,
-    pub(super) in_force: BTreeMap<&'static str, Duration>,
-    pub(super) network: Counts,
-    pub(super) sent_bytes: u64,
-    pub(super) socket_drops: u64,
-    pub(super) refusals: u64,
+    /// The outcome, as far as it is known before the end.
+    pub(super) outcome: Outcome,
     pub(super) warnings: WarningLog,
-    false_downs: u64,
-    /// The subjects of those, with their incarnations.
+    /// The subjects of the false downs, with their incarnations.
     incidents: BTreeSet<(usize, Incarnation)>,
-    false_suspects: u64,
-    deaths: Vec<Death>,
     open: BTreeMap<usize, OpenDeath>,
     /// The members that have held no majority since their restart, and when that was.
     restarted: BTreeMap<usize, Timestamp>,
-    majority_after_s: Vec<f64>,
 }
 
 /// A death that some members have not noticed yet.
@@ -121,6 +112,11 @@ struct OpenDeath {
 }
 
 impl Tally {
+    /// Counts one more fault, step or episode with this `name`.
+    pub(super) fn count(&mut self, name: &'static str) {
+        *self.outcome.occurred.entry(name).or_default() += 1;
+    }
+
     pub(super) fn died(
         &mut self,
         subject: usize,
@@ -129,13 +125,14 @@ impl Tally {
         observers: usize,
     ) {
         for open in self.open.values().filter(|open| !open.noticed.contains(&subject)) {
-            if let Some(death) = self.deaths.get_mut(open.place) {
+            if let Some(death) = self.outcome.deaths.get_mut(open.place) {
                 death.observers = death.observers.saturating_sub(1); // it notices no more
             }
         }
-        let place = self.deaths.len();
+        let deaths = &mut self.outcome.deaths;
+        let place = deaths.len();
         let at_s = (at - START).as_secs_f64();
-        self.deaths.push(Death { subject, fault, at_s, observers, noticed_s: Vec::new() });
+        deaths.push(Death { subject, fault, at_s, observers, noticed_s: Vec::new() });
         self.open.insert(subject, OpenDeath { at, place, noticed: BTreeSet::new() });
     }
 
@@ -152,7 +149,7 @@ impl Tally {
         // Until it has read its disk, a new process is a majority of one.
         let is_held = majority.is_held() && majority.known > 1;
         if is_held && let Some(at) = self.restarted.remove(&host) {
-            self.majority_after_s.push((now - at).as_secs_f64());
+            self.outcome.majority_after_s.push((now - at).as_secs_f64());
         }
     }
 
@@ -163,7 +160,7 @@ impl Tally {
         let is_down = change.state == State::Down;
         if let Some(open) = self.open.get_mut(&change.subject) {
             let first = is_down && open.noticed.insert(change.observer);
-            if let Some(death) = self.deaths.get_mut(open.place).filter(|_| first) {
+            if let Some(death) = self.outcome.deaths.get_mut(open.place).filter(|_| first) {
                 let after = (change.at - open.at).as_secs_f64();
                 death.noticed_s.push(after);
             }
@@ -176,52 +173,29 @@ impl Tally {
         // A verdict about the process before this one is true, however late it comes.
         let is_current = fact.phase == Phase::Running && !fact.has_succeeded(change.incarnation);
         if is_current && calm && reached && !fact.unaccountable {
-            self.false_downs += u64::from(is_down);
+            self.outcome.false_downs += u64::from(is_down);
             self.incidents.extend(is_down.then_some((change.subject, change.incarnation)));
-            self.false_suspects += u64::from(!is_down);
+            self.outcome.false_suspects += u64::from(!is_down);
         }
     }
-}
 
-impl Outcome {
-    pub(super) fn new(
-        scenario: &Scenario,
-        seed: u64,
-        trace: u64,
-        tally: Tally,
-        findings: Vec<Violation>,
-    ) -> Self {
-        let simulated_s = scenario.duration.as_secs_f64();
+    /// Ends a run of `scenario`, in which all members together have sent `sent_bytes`.
+    pub(super) fn finish(mut self, scenario: &Scenario, sent_bytes: u64) -> Outcome {
         #[expect(clippy::cast_precision_loss, reason = "bytes of a run stay far below 2⁵³")]
-        let bytes_per_node_s = tally.sent_bytes as f64
+        let bytes_per_node_s = sent_bytes as f64
             / (scenario.nodes as f64
                 * scenario.duration.saturating_sub(scenario.measure_from).as_secs_f64());
-        let mut waits = tally.waits;
         for reason in WaitReason::ALL {
-            waits.entry(reason.as_str()).or_default();
+            self.outcome.waits.entry(reason.as_str()).or_default();
         }
-        let in_force = tally.in_force.into_iter();
-        Self {
-            in_force_s: in_force.map(|(checker, time)| (checker, time.as_secs_f64())).collect(),
-            excused_s: BTreeMap::new(),
+        Outcome {
             scenario: scenario.name.clone(),
-            seed,
             nodes: scenario.nodes,
-            simulated_s,
-            trace: format!("{trace:016x}"),
-            findings,
-            deaths: tally.deaths,
-            false_downs: tally.false_downs,
-            false_down_incidents: tally.incidents.len() as u64,
-            false_suspects: tally.false_suspects,
+            simulated_s: scenario.duration.as_secs_f64(),
+            false_down_incidents: self.incidents.len() as u64,
             bytes_per_node_s,
-            occurred: tally.occurred,
-            waits,
-            network: tally.network,
-            socket_drops: tally.socket_drops,
-            refusals: tally.refusals,
-            majority_after_s: tally.majority_after_s,
-            warnings: tally.warnings.all,
+            warnings: self.warnings.all,
+            ..self.outcome
         }
     }
 }

@@ -131,8 +131,8 @@ impl Checkers {
         }
     }
 
-    pub(super) fn times_in_force(&self) -> BTreeMap<&'static str, Duration> {
-        self.in_force.clone()
+    pub(super) fn seconds_in_force(&self) -> BTreeMap<&'static str, f64> {
+        self.in_force.iter().map(|(name, time)| (*name, time.as_secs_f64())).collect()
     }
 
     pub(super) fn into_violations(self) -> Vec<Violation> {

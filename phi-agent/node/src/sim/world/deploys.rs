@@ -35,7 +35,7 @@ impl World {
         match step {
             Step::Begin { style, keeps_majority } => {
                 self.truth.fault(true);
-                *self.tally.occurred.entry(style.name()).or_default() += 1;
+                self.tally.count(style.name());
                 self.note_fault(|| style.name().to_owned());
                 self.check(Observation::Deploy(DeployNews::Begins { keeps_majority }));
             }

@@ -26,7 +26,7 @@ impl World {
         let Some(fault) = self.faults.get(number).cloned() else { return };
         self.truth.fault(begins);
         if begins {
-            *self.tally.occurred.entry(fault.kind.name).or_default() += 1;
+            self.tally.count(fault.kind.name);
         }
         let ends_at_once = begins && fault.lasts.is_none() && fault.kind.is_instant;
         if ends_at_once {

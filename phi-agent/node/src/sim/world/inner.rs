@@ -73,7 +73,7 @@ impl World {
             ("inner-neighbours", staying.iter().any(|member| has_only_own_neighbours(member.home))),
         ];
         for (name, _) in kinds.into_iter().filter(|(_, has_occurred)| *has_occurred) {
-            *self.tally.occurred.entry(name).or_default() += 1;
+            self.tally.count(name);
         }
     }
 

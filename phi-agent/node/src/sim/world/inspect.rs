@@ -21,7 +21,7 @@ impl World {
         }
         for WaitChange { subject, step, reason } in changes {
             if let Some(reason) = reason {
-                *self.tally.waits.entry(reason.as_str()).or_default() += 1;
+                *self.tally.outcome.waits.entry(reason.as_str()).or_default() += 1;
             }
             if let Some(subject) = self.truth.home(subject) {
                 self.check(Observation::Wait(WaitNews { observer, subject, step, reason }));

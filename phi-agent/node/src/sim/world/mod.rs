@@ -244,14 +244,15 @@ impl World {
     }
 
     fn finish(self) -> (Outcome, Vec<Moment>) {
-        let mut tally = self.tally;
-        tally.network = self.network.counts;
-        tally.sent_bytes = self.hosts.iter().map(|host| host.sent_bytes).sum();
-        tally.in_force = self.checkers.times_in_force();
-        let mut violations = Vec::from_iter(self.broken);
-        violations.extend(self.checkers.into_violations());
-        let trace = self.trace.value();
-        let outcome = Outcome::new(&self.scenario, self.seed, trace, tally, violations);
+        let sent_bytes = self.hosts.iter().map(|host| host.sent_bytes).sum();
+        let outcome = Outcome {
+            seed: self.seed,
+            trace: format!("{:016x}", self.trace.value()),
+            network: self.network.counts,
+            in_force_s: self.checkers.seconds_in_force(),
+            findings: self.broken.into_iter().chain(self.checkers.into_violations()).collect(),
+            ..self.tally.finish(&self.scenario, sent_bytes)
+        };
         (outcome, self.story.unwrap_or_default())
     }
 

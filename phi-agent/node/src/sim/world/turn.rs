@@ -71,7 +71,7 @@ impl World {
         let is_refusal =
             matches!(packet, Packet::ConnectRefused | Packet::Accepted(_) | Packet::Closed(_));
         if !host.receive(from, packet, now) {
-            self.tally.socket_drops += 1;
+            self.tally.outcome.socket_drops += 1;
         }
         if !is_refusal {
             let age = now - sent;
@@ -82,7 +82,7 @@ impl World {
 
     /// Answers "port unreachable" for the host at `by`.
     fn refuse(&mut self, to: Endpoint, by: Endpoint, mut quoted: Vec<u8>) {
-        self.tally.refusals += 1;
+        self.tally.outcome.refusals += 1;
         quoted.truncate(QUOTED_BYTES_MAX);
         let sent = self.now;
         self.enter_network(Flight { from: by, to, sent, packet: Packet::Unreachable(quoted) });
@@ -272,7 +272,7 @@ impl World {
             // A namesake has proved its address, or a member that is cut off was told to forget it.
             self.truth.on_forgotten(observer, event.id);
         } else if is_replaced {
-            *self.tally.occurred.entry("heir").or_default() += 1;
+            self.tally.count("heir");
         }
         let Some(host) = self.truth.home(event.id) else { return };
         let has_twin = self.scenario.namesakes(host).next().is_some();

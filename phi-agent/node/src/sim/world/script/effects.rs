@@ -22,7 +22,7 @@ impl Site {
     /// Takes a step. This is the only place in which a script changes the world or the ledger.
     pub(super) fn apply(&mut self, step: &Step, target: Target) {
         if let Some(text) = step.describe() {
-            *self.world.tally.occurred.entry(step.name()).or_default() += 1;
+            self.world.tally.count(step.name());
             self.world.note_fault(|| format!("  {target:?}: {text}"));
         }
         let id = HostId::new(target.host);

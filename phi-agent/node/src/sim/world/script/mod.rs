@@ -233,7 +233,7 @@ impl Site {
 
     /// Counts an episode, and adds it to the story.
     fn note(&mut self, episode: &'static str) {
-        *self.world.tally.occurred.entry(episode).or_default() += 1;
+        self.world.tally.count(episode);
         self.world.note_fault(|| episode.to_owned());
     }
 
