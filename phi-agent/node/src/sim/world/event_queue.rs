@@ -1,8 +1,7 @@
 //! The events to come, in order of time. Events at the same time keep the order in which they were
 //! scheduled.
 
-use std::cmp::Reverse;
-use std::collections::BinaryHeap;
+use std::collections::BTreeMap;
 
 use phi_core::Timestamp;
 
@@ -49,50 +48,25 @@ pub(super) struct Flight {
     pub(super) packet: Packet,
 }
 
-#[derive(Debug)]
-struct Entry {
-    at: Timestamp,
-    number: u64,
-    what: Event,
-}
-
 /// All events to come.
 #[derive(Debug, Default)]
 pub(super) struct EventQueue {
-    entries: BinaryHeap<Reverse<Entry>>,
+    /// The key is the time of an event, and its number in the order of scheduling.
+    entries: BTreeMap<(Timestamp, u64), Event>,
     noted: u64,
 }
 
 impl EventQueue {
     pub(super) fn schedule(&mut self, at: Timestamp, what: Event) {
         self.noted += 1;
-        self.entries.push(Reverse(Entry { at, number: self.noted, what }));
+        self.entries.insert((at, self.noted), what);
     }
 
     /// Removes and returns the next event, if it happens by `end`.
     pub(super) fn next(&mut self, end: Timestamp) -> Option<(Timestamp, Event)> {
-        self.entries.peek().filter(|Reverse(entry)| entry.at <= end)?;
-        self.entries.pop().map(|Reverse(entry)| (entry.at, entry.what))
-    }
-}
-
-impl PartialEq for Entry {
-    fn eq(&self, other: &Self) -> bool {
-        self.number == other.number
-    }
-}
-
-impl Eq for Entry {}
-
-impl PartialOrd for Entry {
-    fn partial_cmp(&self, other: &Self) -> Option<std::cmp::Ordering> {
-        Some(self.cmp(other))
-    }
-}
-
-impl Ord for Entry {
-    fn cmp(&self, other: &Self) -> std::cmp::Ordering {
-        (self.at, self.number).cmp(&(other.at, other.number))
+        let first = self.entries.first_entry()?;
+        let (at, _) = *first.key();
+        (at <= end).then(|| (at, first.remove()))
     }
 }
 
