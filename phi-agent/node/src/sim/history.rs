@@ -144,6 +144,14 @@ pub(super) enum Observation<'a> {
     Tick,
 }
 
+impl Observation<'_> {
+    /// Returns the change, if a member has reported another one as down.
+    pub(super) fn verdict(&self) -> Option<Change> {
+        let Self::Change(change) = *self else { return None };
+        (change.state == State::Down).then_some(change)
+    }
+}
+
 /// What the verdict of `observer` about `subject` waits for in one step, if it still does.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct WaitNews {

@@ -275,6 +275,10 @@ impl Truth {
         self.fact_mut(host, |fact| fact.unaccountable = true);
     }
 
+    pub(super) fn is_accountable(&self, host: usize) -> bool {
+        self.fact(host).is_some_and(|fact| !fact.unaccountable)
+    }
+
     /// Records that the copy of a member has become a member of its own. From now on, both must be
     /// known to all.
     pub(super) fn renamed(&mut self, host: usize, old: NodeId, new: NodeId) {

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use super::{Checker, Report};
 use crate::sim::facts::Fact;
-use crate::sim::history::{Change, Observation, State};
+use crate::sim::history::{Change, Observation};
 use crate::sim::truth::Truth;
 
 #[derive(Debug)]
@@ -21,19 +21,14 @@ impl Accuracy {
 
 impl Checker for Accuracy {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
-        let Observation::Change(Change {
-            observer, subject, state: State::Down, incarnation, ..
-        }) = observation
-        else {
-            return;
-        };
-        let both = [*subject, *observer];
-        let accountable = |host: usize| truth.fact(host).is_some_and(|fact| !fact.unaccountable);
+        let Some(verdict) = observation.verdict() else { return };
+        let Change { observer, subject, incarnation, .. } = verdict;
+        let both = [subject, observer];
         // A verdict about an earlier start says nothing about the present process. One that has
         // lost its memory, and has not joined yet, has the number of an earlier start.
         let is_current = |fact: &Fact| fact.known.is_some() && incarnation.start >= fact.own.start;
-        if truth.fact(*subject).is_some_and(is_current)
-            && both.into_iter().all(accountable)
+        if truth.fact(subject).is_some_and(is_current)
+            && both.into_iter().all(|host| truth.is_accountable(host))
             && both.into_iter().all(|host| truth.is_in_majority(host, self.calm_for))
         {
             report(format!(
@@ -53,6 +48,7 @@ impl Checker for Accuracy {
 mod tests {
     use super::*;
     use crate::sim::checkers::settled::{FIRST, Stage};
+    use crate::sim::history::State;
 
     fn stage() -> Stage<Accuracy> {
         let mut stage = Stage::new(5, Accuracy::new(Duration::from_secs(10)));

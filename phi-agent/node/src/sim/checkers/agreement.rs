@@ -165,8 +165,7 @@ impl Agreement {
 impl Checker for Agreement {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         let Observation::Table { observer, rows, .. } = observation else { return };
-        let accountable = truth.fact(*observer).is_some_and(|fact| !fact.unaccountable);
-        let informed = accountable && truth.is_informed(*observer, self.within);
+        let informed = truth.is_accountable(*observer) && truth.is_informed(*observer, self.within);
         if !informed || !self.majority.contains(*observer, self.within, truth) {
             return;
         }

@@ -19,8 +19,7 @@ impl Connected {
     }
 
     fn is_healthy(&self, host: usize, truth: &Truth) -> bool {
-        let is_accountable = truth.fact(host).is_some_and(|fact| !fact.unaccountable);
-        is_accountable && truth.is_calm(host, self.steady_for)
+        truth.is_accountable(host) && truth.is_calm(host, self.steady_for)
     }
 
     fn judge(
@@ -69,22 +68,14 @@ impl Checker for Connected {
         if !self.is_in_force(truth) {
             return;
         }
-        match *observation {
-            Observation::Change(Change {
-                observer,
-                subject,
-                state: State::Down,
-                incarnation,
-                ..
-            }) => self.judge(observer, (subject, incarnation), truth, report),
-            // An earlier verdict that still stands is as wrong as a new one.
-            Observation::Table { observer, rows, .. } => {
-                let down = rows.iter().filter(|row| row.state == State::Down);
-                for subject in down.filter_map(|row| Some((row.subject?, row.incarnation))) {
-                    self.judge(observer, subject, truth, report);
-                }
-            }
-            _ => {}
+        if let Some(Change { observer, subject, incarnation, .. }) = observation.verdict() {
+            self.judge(observer, (subject, incarnation), truth, report);
+        }
+        // An earlier verdict that still stands is as wrong as a new one.
+        let Observation::Table { observer, rows, .. } = *observation else { return };
+        let down = rows.iter().filter(|row| row.state == State::Down);
+        for subject in down.filter_map(|row| Some((row.subject?, row.incarnation))) {
+            self.judge(observer, subject, truth, report);
         }
     }
 

@@ -9,7 +9,7 @@ use phi_core::Timestamp;
 use super::{Checker, Report};
 use crate::proto::Suspicion;
 use crate::sim::facts::Phase;
-use crate::sim::history::{Change, Observation, State};
+use crate::sim::history::{Change, Observation};
 use crate::sim::truth::Truth;
 
 /// The last datagrams of a member have arrived, and have had their effect, after this time.
@@ -85,8 +85,7 @@ fn silent_since(host: usize, truth: &Truth) -> Option<Timestamp> {
 impl Checker for Levels {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         // A member with an heir is forgotten at its verdict, so no look sees its last level.
-        if let Observation::Change(Change { observer, subject, state: State::Down, .. }) =
-            *observation
+        if let Some(Change { observer, subject, .. }) = observation.verdict()
             && let Some(last) = self.looks.get_mut(&observer)
         {
             last.raised.retain(|(raised, _)| *raised != subject);
@@ -108,6 +107,7 @@ impl Checker for Levels {
 mod tests {
     use super::*;
     use crate::sim::checkers::settled::{FIRST, Stage};
+    use crate::sim::history::State;
 
     fn violations(dies: &[usize], levels: [Suspicion; 2]) -> usize {
         let mut stage = Stage::new(5, Levels::new(true, Duration::from_secs(10)));

@@ -8,7 +8,7 @@ use phi_core::Timestamp;
 
 use super::{Checker, Report};
 use crate::sim::facts::Phase;
-use crate::sim::history::{Change, Observation, State};
+use crate::sim::history::{Change, Observation};
 use crate::sim::truth::Truth;
 
 #[derive(Debug)]
@@ -60,25 +60,17 @@ impl ToleratedPause {
 
 impl Checker for ToleratedPause {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
-        match *observation {
-            Observation::Pause { host, begins } => self.on_pause(host, begins, truth),
-            Observation::Change(Change {
-                observer,
-                subject,
-                state: State::Down,
-                incarnation,
-                ..
-            }) => {
-                let is_current =
-                    truth.fact(subject).is_some_and(|it| !it.has_succeeded(incarnation));
-                if let Some(length) = self.tolerated_length(subject, truth).filter(|_| is_current) {
-                    report(format!(
-                        "n{observer} reports n{subject} down, but n{subject} has only paused for \
-                         {length:.1?}"
-                    ));
-                }
-            }
-            _ => {}
+        if let Observation::Pause { host, begins } = *observation {
+            self.on_pause(host, begins, truth);
+        }
+        let Some(verdict) = observation.verdict() else { return };
+        let Change { observer, subject, incarnation, .. } = verdict;
+        let is_current = truth.fact(subject).is_some_and(|fact| !fact.has_succeeded(incarnation));
+        if let Some(length) = self.tolerated_length(subject, truth).filter(|_| is_current) {
+            report(format!(
+                "n{observer} reports n{subject} down, but n{subject} has only paused for \
+                 {length:.1?}"
+            ));
         }
     }
 
@@ -91,6 +83,7 @@ impl Checker for ToleratedPause {
 mod tests {
     use super::*;
     use crate::sim::checkers::settled::{FIRST, Stage};
+    use crate::sim::history::State;
 
     #[test]
     fn only_a_long_pause_or_a_bad_network_justifies_a_verdict() {
