@@ -173,6 +173,12 @@ mod tests {
         is_overlooked: false,
     };
 
+    fn with_working_service(hosts: u32) -> Stage<FalseFailure> {
+        let mut stage = Stage::new(hosts, FalseFailure::new(Duration::from_secs(10)));
+        stage.show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
+        stage
+    }
+
     /// Host 0 of four has just stopped for maintenance, and host 1 is cut off from all others.
     fn after_a_stop(confirmed_by: Option<usize>) -> Stage<FalseFailure> {
         let mut stage = Stage::new(4, FalseFailure::new(Duration::from_secs(10)));
@@ -191,7 +197,7 @@ mod tests {
 
     fn is_bound(stage: &mut Stage<FalseFailure>, observer: usize) -> bool {
         stage.found.clear();
-        !stage.show(&Observation::Failure(Answer { observer, ..FAILED })).found.is_empty()
+        !stage.answers(Answer { observer, ..FAILED }).found.is_empty()
     }
 
     #[test]
@@ -228,61 +234,48 @@ mod tests {
 
     #[test]
     fn a_failure_of_a_working_service_is_found() {
-        let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
-        let answer = FAILED;
-        stage.show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
-        stage
-            .wait(9)
-            .show(&Observation::Failure(answer))
-            .wait(2)
-            .show(&Observation::Failure(answer));
+        let mut stage = with_working_service(5);
+        stage.wait(9).answers(FAILED).wait(2).answers(FAILED);
         assert_eq!(stage.found, ["n0/s0 works, but n1 says that it has failed"]);
         let planned =
             Observation::Program(ProgramFact { plan: Plan::Ended, ..ProgramFact::default() });
-        stage.show(&planned).wait(9).show(&planned).show(&Observation::Failure(answer));
-        stage.wait(2).show(&planned).show(&Observation::Failure(answer));
+        stage.show(&planned).wait(9).show(&planned).answers(FAILED);
+        stage.wait(2).show(&planned).answers(FAILED);
         assert_eq!(stage.found[1..], ["n0/s0 is off as planned, but n1 says that it has failed"]);
     }
 
     #[test]
     fn a_failure_of_a_whole_service_with_a_working_instance_is_found() {
-        let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
-        stage.show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
+        let mut stage = with_working_service(5);
         let answer = Answer { failed: false, is_overlooked: true, ..FAILED };
-        stage.wait(11).show(&Observation::Failure(answer));
+        stage.wait(11).answers(answer);
         assert_eq!(stage.found, ["n0/s0 works, but n1 says that the whole service has failed"]);
     }
 
     #[test]
     fn an_extension_that_others_cannot_know_yet_binds_them_only_to_the_first_end() {
         let mut stage = Stage::new(5, FalseFailure::new(Duration::from_secs(10)));
-        let answer = FAILED;
         let until = |seconds: u64| {
             let plan = Plan::Maintenance(Timestamp::from_nanos(seconds * 1_000_000_000));
             Observation::Program(ProgramFact { plan, ..ProgramFact::default() })
         };
         stage.show(&until(15)).wait(11).show(&until(15)).wait(1).show(&until(40));
-        assert_eq!(stage.wait(1).show(&Observation::Failure(answer)).found.len(), 1);
-        assert_eq!(stage.wait(3).show(&Observation::Failure(answer)).found.len(), 1);
-        assert_eq!(
-            stage.wait(7).show(&until(40)).show(&Observation::Failure(answer)).found.len(),
-            2
-        );
+        assert_eq!(stage.wait(1).answers(FAILED).found.len(), 1);
+        assert_eq!(stage.wait(3).answers(FAILED).found.len(), 1);
+        assert_eq!(stage.wait(7).show(&until(40)).answers(FAILED).found.len(), 2);
     }
 
     #[test]
     fn a_silent_host_is_excused_only_if_the_witnesses_that_reach_it_are_lost() {
         for (crashes, violations) in [(0, 1), (1, 0)] {
-            let mut stage = Stage::new(7, FalseFailure::new(Duration::from_secs(10)));
-            stage
-                .show(&Observation::Program(ProgramFact { works: true, ..ProgramFact::default() }));
+            let mut stage = with_working_service(7);
             for witness in [1, 2] {
                 stage.truth.close(witness, 0, true);
             }
             for host in [0, 6].into_iter().take(1 + crashes) {
                 stage.truth.ended(host, Phase::Crashed);
             }
-            assert_eq!(stage.wait(20).show(&Observation::Failure(FAILED)).found.len(), violations);
+            assert_eq!(stage.wait(20).answers(FAILED).found.len(), violations);
         }
     }
 
@@ -299,7 +292,7 @@ mod tests {
             deaf(&mut stage.show(&at(0)).truth, true);
             deaf(&mut stage.show(&at(1)).wait(20).show(&at(1)).truth, false);
             stage.truth.pause(0, true);
-            stage.wait(20).show(&at(1)).show(&Observation::Failure(FAILED));
+            stage.wait(20).show(&at(1)).answers(FAILED);
             assert_eq!(stage.found.len(), violations);
         }
     }

@@ -144,11 +144,7 @@ mod tests {
         stage.show(&Observation::Program(alive)).wait(20).show(&Observation::Program(alive));
         stage.show(&Observation::Program(ProgramFact { works: false, is_dead: true, ..alive }));
         let answer = Answer { observer: 1, has_majority: true, ..Answer::default() };
-        stage
-            .wait(14)
-            .show(&Observation::Failure(answer))
-            .wait(2)
-            .show(&Observation::Failure(answer));
+        stage.wait(14).answers(answer).wait(2).answers(answer);
         assert_eq!(stage.found, ["n0/s0 is dead, but n1 does not say that it has failed"]);
     }
 }

@@ -91,7 +91,7 @@ fn compare(observer: usize, rows: &[Entry], truth: &Truth, report: Report<'_>) {
 mod tests {
     use super::*;
     use crate::sim::checkers::settled::{FIRST, Stage};
-    use crate::sim::history::{Change, State};
+    use crate::sim::history::State;
 
     /// Goal: a gap, a lost event, and a silent change or loss in the table are violations.
     #[test]
@@ -104,15 +104,8 @@ mod tests {
         stage.table(0, &[(1, State::Down, FIRST)]);
         assert_eq!(stage.found.len(), 2, "changed and forgotten: {:?}", stage.found);
         stage.show(&Observation::Table { observer: 1, rows: &[], last_event: 3 });
-        let at = stage.truth.now;
-        stage.show(&Observation::Change(Change {
-            at,
-            observer: 2,
-            subject: 0,
-            number: 4,
-            state: State::Down,
-            incarnation: FIRST,
-        }));
+        stage.numbers[2] += 1; // an event is lost
+        stage.says(2, 0, State::Down, FIRST);
         let found = stage.found.join("\n");
         assert!(found.contains("counts 3 events, but sent 2"), "{found}");
         assert!(found.contains("event 4 follows event 2"), "{found}");
@@ -124,9 +117,8 @@ mod tests {
         let mut stage = Stage::new(2, Events::new(2));
         stage.all_meet();
         stage.truth.started(0, FIRST);
-        let (at, state) = (stage.truth.now, State::Alive);
-        let change = Change { at, observer: 0, subject: 1, number: 1, state, incarnation: FIRST };
-        stage.show(&Observation::Change(change));
+        stage.numbers[0] = 0;
+        stage.says(0, 1, State::Alive, FIRST);
         assert!(stage.found.is_empty(), "{:?}", stage.found);
     }
 }

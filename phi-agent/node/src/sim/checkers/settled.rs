@@ -6,7 +6,7 @@ use phi_core::Timestamp;
 
 use super::Checker;
 use crate::ident::{Incarnation, NodeId};
-use crate::sim::history::{Change, Entry, Observation, State};
+use crate::sim::history::{Answer, Change, Entry, Observation, State};
 use crate::sim::truth::Truth;
 
 /// A few members that start at the same time, and one checker.
@@ -14,7 +14,8 @@ pub(super) struct Stage<C> {
     pub(super) truth: Truth,
     checker: C,
     pub(super) found: Vec<String>,
-    numbers: Vec<u64>,
+    /// The number of the last event of each member.
+    pub(super) numbers: Vec<u64>,
 }
 
 pub(super) const FIRST: Incarnation = Incarnation::of_start(1);
@@ -67,6 +68,11 @@ impl<C: Checker> Stage<C> {
             state,
             incarnation,
         }))
+    }
+
+    /// Lets a member answer whether a service has failed.
+    pub(super) fn answers(&mut self, answer: Answer) -> &mut Self {
+        self.show(&Observation::Failure(answer))
     }
 
     /// Lets each member report all others alive.

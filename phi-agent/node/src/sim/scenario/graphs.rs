@@ -80,13 +80,12 @@ fn mesh(nodes: usize, rng: &mut SimRng) -> BTreeSet<Link> {
 #[cfg(test)]
 mod tests {
     use super::*;
+    use crate::sim::place::HostId;
 
     fn is_cut(one: usize, other: usize, faults: &[Fault]) -> bool {
-        let has = |hosts: &Hosts, host| hosts.iter().any(|it| it == host);
-        faults.iter().any(|fault| {
-            matches!(&fault.action, Action::Network(Ways::Both(these, those), _)
-                if has(these, one) && has(those, other) || has(these, other) && has(those, one))
-        })
+        let [one, other] = [one, other].map(HostId::new);
+        let mut actions = faults.iter().map(|fault| &fault.action);
+        actions.any(|action| matches!(action, Action::Network(ways, _) if ways.contain(one, other)))
     }
 
     #[test]
