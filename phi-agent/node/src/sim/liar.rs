@@ -38,6 +38,10 @@ const fn graceful_leave(incarnation: Incarnation) -> Leave {
     Leave { incarnation, back_within: None, leave_token: LeaveToken([0; 16]) }
 }
 
+fn gossip(incarnation: Incarnation, rumors: Vec<Rumor>) -> Message {
+    Message::Gossip(Gossip { incarnation, rumors: Rumors::first_of(rumors) })
+}
+
 /// A member that is lied about.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Target {
@@ -139,7 +143,7 @@ impl Liar {
                 proof: None,
                 rumors: Rumors::default(),
             }),
-            2 => self.gossip(later(own), Vec::new()),
+            2 => gossip(later(own), Vec::new()),
             3 => Message::Leave(graceful_leave(about.incarnation)),
             4 => Message::LeaveAck(LeaveAck { incarnation: receiver.incarnation }),
             5 => {
@@ -149,16 +153,8 @@ impl Liar {
                     members: List::first_of(invented.collect::<Vec<_>>()),
                 })
             }
-            _ => {
-                let rumors = self.rumors(about, own);
-                self.gossip(own, rumors)
-            }
+            _ => gossip(own, self.rumors(about, own)),
         }
-    }
-
-    #[expect(clippy::unused_self, reason = "beside the other lies")]
-    fn gossip(&self, incarnation: Incarnation, rumors: Vec<Rumor>) -> Message {
-        Message::Gossip(Gossip { incarnation, rumors: Rumors::first_of(rumors) })
     }
 
     /// Returns a false rumor about a member: it is dead, accused, no longer accused, heard just

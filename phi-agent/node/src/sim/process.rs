@@ -18,7 +18,7 @@ use crate::findings::Finding;
 use crate::ident::{Name, NodeId};
 pub(super) use crate::proto::Safeguards;
 use crate::proto::{
-    self, CONFIRMATION_WAIT, Config, InternalOutput, Liveness, MembersMax, Memory, Node, Safeguard,
+    self, CONFIRMATION_WAIT, Config, InternalOutput, Liveness, Memory, Node, Safeguard,
 };
 use crate::seal::{Key, Ring};
 use crate::services::verdict::{Question, Verdict, Who};
@@ -35,12 +35,6 @@ pub(super) const AROUND_BYTES: usize = 14 + 20 + 8;
 
 /// The version in the records of simulated nodes. It is fixed, so that a release changes no run.
 const VERSION: &str = "0.8.0";
-
-/// The longest datagram.
-pub(super) const DATAGRAM_BYTES_MAX: usize = crate::wire::DATAGRAM_BYTES_MAX;
-
-/// The most members in a table.
-pub(super) const TABLE_MAX: usize = MembersMax::MAX;
 
 /// Returns the length of a datagram on the wire. Plaintext counts as if it were sealed, so that all
 /// runs have the same traffic.
@@ -243,11 +237,6 @@ impl Process {
         }
         outputs.most = outputs.most.max(outputs.datagrams.len() + outputs.events.len() - before);
         is_accepted
-    }
-
-    /// Makes this the node of a `Cluster` that is bound to `local`, and has seeds.
-    pub(super) fn keep_roster(&mut self, local: SocketAddr) {
-        self.engine.keep_roster(local, true);
     }
 
     /// Handles one packet from the socket.

@@ -2,8 +2,6 @@
 //!
 //! It is not cryptographic: two different runs with the same hash can be constructed.
 
-use phi_core::Timestamp;
-
 /// The hash of a run so far.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Trace(u64);
@@ -16,10 +14,6 @@ impl Trace {
     pub(super) const fn number(&mut self, number: u64) {
         let mixed = (self.0 ^ number).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         self.0 = mixed ^ (mixed >> 29);
-    }
-
-    pub(super) const fn time(&mut self, at: Timestamp) {
-        self.number(at.as_nanos());
     }
 
     pub(super) fn bytes(&mut self, bytes: &[u8]) {

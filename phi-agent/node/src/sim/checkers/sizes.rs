@@ -3,9 +3,10 @@
 //! The world itself limits sockets. The summary counts what found no room in one.
 
 use super::{Checker, Report};
+use crate::proto::MembersMax;
 use crate::sim::history::Observation;
-use crate::sim::process::{DATAGRAM_BYTES_MAX, TABLE_MAX};
 use crate::sim::truth::Truth;
+use crate::wire::DATAGRAM_BYTES_MAX;
 
 /// Returns the most outputs for one input. A node may send two messages to every member, and some
 /// more to the sender.
@@ -35,7 +36,7 @@ impl Checker for Sizes {
             Observation::Turn { host, outputs, .. } if *outputs > self.outputs_max => {
                 report(format!("n{host} answers one input with {outputs} outputs"));
             }
-            Observation::Table { observer, rows, .. } if rows.len() > TABLE_MAX => {
+            Observation::Table { observer, rows, .. } if rows.len() > MembersMax::MAX => {
                 report(format!("n{observer} has {} members in its table", rows.len()));
             }
             _ => {}
@@ -60,10 +61,10 @@ mod tests {
             sent_bytes: 0,
         };
         stage.show(&turn(outputs_max(2), DATAGRAM_BYTES_MAX));
-        stage.table(0, &vec![(1, State::Alive, FIRST); TABLE_MAX]);
+        stage.table(0, &vec![(1, State::Alive, FIRST); MembersMax::MAX]);
         assert!(stage.found.is_empty(), "{:?}", stage.found);
         stage.show(&turn(outputs_max(2) + 1, 0)).show(&turn(0, DATAGRAM_BYTES_MAX + 1));
-        stage.table(0, &vec![(1, State::Alive, FIRST); TABLE_MAX + 1]);
+        stage.table(0, &vec![(1, State::Alive, FIRST); MembersMax::MAX + 1]);
         assert_eq!(stage.found.len(), 3, "{:?}", stage.found);
     }
 }

@@ -65,7 +65,8 @@ impl World {
         let host = self.hosts.get_mut(id.index()).filter(|_| self.embedded.hosts.contains(id));
         let Some(host) = host else { return };
         if let Some(process) = &mut host.process {
-            process.keep_roster(host.place.addr());
+            // It is the node of a `Cluster` that is bound to this address, and has seeds.
+            process.engine_mut().keep_roster(host.place.addr(), true);
         }
         self.embedded.programs.insert(id, Embedder::start(self.embedded.forget_after));
         self.publish(id);

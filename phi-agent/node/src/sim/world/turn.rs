@@ -32,7 +32,7 @@ impl World {
         if host.place != to || !host.powered || host.suspended > 0 {
             return;
         }
-        self.trace.time(now);
+        self.trace.number(now.as_nanos());
         self.trace.number(u64::from(to.host.0) << 16 | u64::from(from.host.0));
         self.trace.bytes(packet.bytes());
         if let Packet::Dial(port) = packet {
