@@ -45,7 +45,7 @@ impl World {
     }
 
     fn watches(&self, observer: usize, id: NodeId) -> bool {
-        let process = self.hosts.get(observer).and_then(|host| host.process.as_ref());
+        let process = self.process(HostId::new(observer));
         let member = process.and_then(|process| process.node().member(id));
         member.is_some_and(Member::is_observed)
     }

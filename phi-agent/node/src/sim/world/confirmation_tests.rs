@@ -12,7 +12,7 @@ use crate::services::verdict::{Question, Verdict};
 use crate::sim::facts::Phase;
 use crate::sim::network::delay::Delay;
 use crate::sim::network::effect::Effect;
-use crate::sim::network::rule::{Rule, Ways};
+use crate::sim::network::rule::Ways;
 use crate::sim::place::{HostId, Hosts};
 use crate::sim::scenario::Scenario;
 use crate::sim::workload::{Life, Watch};
@@ -167,7 +167,7 @@ fn on_a_slow_link_the_answer_is_pending_until_it_is_a_yes() {
     let mut site = site(&scenario, 0);
     let delay = Delay::LogNormal { median: Duration::from_millis(300), sigma: 0.0, spikes: 0.0 };
     let ways = Ways::Both(Hosts::all(3), Hosts::all(3));
-    site.world.switch_rule(0, Rule::new(0, ways, Effect::Delay(delay)), true);
+    site.world.switch_rule(0, &ways, Effect::Delay(delay), true);
     site.pass(30 * SECOND);
     site.power_off(0..1);
     let died = site.world.now;

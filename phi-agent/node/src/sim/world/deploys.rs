@@ -116,8 +116,7 @@ impl World {
             return self.serve(id);
         }
         // An operator runs `phi forget --without-majority` on an agent.
-        let process = self.hosts.get(id.index()).and_then(|host| host.process.as_ref());
-        let known = process.into_iter().flat_map(|it| it.node().members());
+        let known = self.process(id).into_iter().flat_map(|it| it.node().members());
         for dead in known.map(|member| member.id).filter(is_gone).collect::<Vec<_>>() {
             self.tell(id, Input::Forget(dead));
         }

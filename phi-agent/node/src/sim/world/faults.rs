@@ -45,7 +45,7 @@ impl World {
                 for (from, to) in bursty.unwrap_or_default() {
                     self.truth.burst(from, to, begins);
                 }
-                self.switch_rule(number, Rule::new(number, ways, effect), begins);
+                self.switch_rule(number, &ways, effect, begins);
             }
             Action::Host(hosts, what) => {
                 for id in hosts.iter().map(HostId::new) {
@@ -138,9 +138,8 @@ impl World {
     /// Returns the observers of the member on `id`. Without a process, these are the four members
     /// after it, as in a cluster where all members watch each other.
     fn observers(&self, id: HostId) -> Vec<HostId> {
-        let process = self.hosts.get(id.index()).and_then(|host| host.process.as_ref());
         let nodes = self.scenario.nodes;
-        match process.map(|it| it.node().observers(it.node().config().identity.id)) {
+        match self.process(id).map(|it| it.node().observers(it.node().config().identity.id)) {
             Some(observers) => {
                 let homes = observers.into_iter().filter_map(|id| self.truth.home(id));
                 homes.map(HostId::new).collect()
@@ -160,7 +159,7 @@ impl World {
             self.rings.insert(number, Ways::Both(Hosts::of([id.index()]), others));
         }
         if let Some(ways) = self.rings.get(&number).cloned() {
-            self.switch_rule(number, Rule::new(number, ways, Effect::Cut), begins);
+            self.switch_cut(number, &ways, begins);
         }
     }
 
@@ -172,13 +171,18 @@ impl World {
         }
     }
 
+    /// Begins or ends the cut with this `number`.
+    pub(super) fn switch_cut(&mut self, number: usize, ways: &Ways, begins: bool) {
+        self.switch_rule(number, ways, Effect::Cut, begins);
+    }
+
     /// Adds or removes the rule of a network fault.
-    pub(super) fn switch_rule(&mut self, number: usize, rule: Rule, begins: bool) {
-        if rule.effect.disconnects() {
-            self.close(&rule.ways, rule.effect, begins);
+    pub(super) fn switch_rule(&mut self, number: usize, ways: &Ways, effect: Effect, begins: bool) {
+        if effect.disconnects() {
+            self.close(ways, effect, begins);
         }
         if begins {
-            self.network.add(rule);
+            self.network.add(Rule::new(number, ways.clone(), effect));
         } else if self.network.remove(number).is_some() {
             self.release(number);
         }

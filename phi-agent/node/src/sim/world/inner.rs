@@ -5,11 +5,11 @@ use std::net::IpAddr;
 
 use super::World;
 use super::event_queue::{Event, Flight};
+use super::script::Agents;
 use crate::ident::NodeId;
 use crate::services::Query;
 use crate::sim::history::Observation;
-use crate::sim::network::effect::Effect;
-use crate::sim::network::rule::{Rule, Ways};
+use crate::sim::network::rule::Ways;
 use crate::sim::place::{Address, Endpoint, HostId, Hosts, Scope};
 use crate::sim::process::Process;
 use crate::sim::scenario::{Legacy, Step, Stop};
@@ -43,8 +43,7 @@ impl World {
             let behind = there.into_iter().filter(|host| *host != home);
             let ways = Ways::Both(Hosts::of(behind), Hosts::of(elsewhere));
             // The faults have the low numbers.
-            let number = usize::MAX - home;
-            self.switch_rule(number, Rule::new(number, ways, Effect::Cut), true);
+            self.switch_cut(usize::MAX - home, &ways, true);
         }
         self.event_queue.schedule(self.now + inner.lead, Event::SettleInnerMembers);
     }
@@ -108,18 +107,9 @@ impl World {
             return;
         }
         for service in [None, "s*".parse().ok()] {
-            let Some(host) = self.hosts.get_mut(reader.index()).filter(|host| host.can_run())
-            else {
-                return;
-            };
-            let (own_addr, now) = (host.place.addr(), host.clock.shown(self.now));
-            let Some(engine) = host.process.as_mut().map(Process::engine_mut) else { return };
-            let deadline = engine.deadline();
-            let route = engine.route(&Query { service, ..Query::default() }, own_addr, now);
-            if engine.deadline() < deadline {
-                self.wake(reader);
-            }
-            for target in route.into_iter().flat_map(|route| route.targets) {
+            let query = Query { service, ..Query::default() };
+            let Some(route) = Agents::of(self).route(reader.index(), &query) else { continue };
+            for target in route.targets {
                 self.show_target(reader, target.id, target.ip);
             }
         }

@@ -61,13 +61,11 @@ impl World {
         if host.starts > 1 {
             self.tally.restarted(index, self.now);
         }
-        let all: Vec<_> = host.programs.iter().filter_map(Program::declared).collect();
-        let jobs = host.jobs.clone();
         if boot != Boot::default() {
             self.note_fault(|| format!("n{index} starts with {boot}"));
         }
         self.embed(id);
-        self.tell(id, Input::Declare { servers: &all, jobs: &jobs, uid: USER });
+        self.declare_services(id);
         self.read_keys(id);
         self.tell(id, Input::Restore);
         self.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });
@@ -108,6 +106,14 @@ impl World {
         if is_start_queued {
             self.event_queue.schedule(self.now + RESTART[0], Event::Start(id));
         }
+    }
+
+    /// Lets a process read the servers and the jobs in its settings.
+    pub(super) fn declare_services(&mut self, id: HostId) {
+        let Some(host) = self.hosts.get(id.index()) else { return };
+        let servers: Vec<_> = host.programs.iter().filter_map(Program::declared).collect();
+        let jobs = host.jobs.clone();
+        self.tell(id, Input::Declare { servers: &servers, jobs: &jobs, uid: USER });
     }
 
     /// Lets a process read its key directory. Like the real agent, it keeps its keys if the new

@@ -7,7 +7,7 @@ use crate::engine::{Disk, Input};
 use crate::ident::Name;
 use crate::sim::facts::Phase;
 use crate::sim::network::effect::Effect;
-use crate::sim::network::rule::{Rule, Ways};
+use crate::sim::network::rule::Ways;
 use crate::sim::place::{HostId, Hosts};
 use crate::sim::process::Process;
 use crate::sim::rate_limit::RateLimit;
@@ -97,8 +97,7 @@ impl Site {
             Step::LimitRate => host.rate_limit = Some(RateLimit::default()),
             &Step::Lose(share) => {
                 let ways = Ways::OneWay(all.clone(), all);
-                let rule = Rule::new(LOSS_RULE, ways, Effect::Loss { share });
-                world.switch_rule(LOSS_RULE, rule, share > 0.0);
+                world.switch_rule(LOSS_RULE, &ways, Effect::Loss { share }, share > 0.0);
             }
             _ => {}
         }
@@ -197,13 +196,12 @@ impl World {
     /// Does what SIGHUP does, if the agent runs.
     fn reload(&mut self, id: HostId) {
         let Some(host) = self.hosts.get(id.index()) else { return };
-        let servers: Vec<_> = host.programs.iter().filter_map(Program::declared).collect();
-        let (jobs, seeds) = (host.jobs.clone(), host.seeds.clone().unwrap_or_else(|| self.seeds()));
+        let seeds = host.seeds.clone().unwrap_or_else(|| self.seeds());
         let labels = self.scenario.labels.get(id.index()).cloned().unwrap_or_default();
         self.read_keys(id);
         self.tell(id, Input::Labels(&labels));
         self.tell(id, Input::Seeds { addrs: &seeds, has_unresolved: false });
-        self.tell(id, Input::Declare { servers: &servers, jobs: &jobs, uid: USER });
+        self.declare_services(id);
     }
 
     /// Lets each program, or its reporter, send the report of this second.
@@ -216,10 +214,5 @@ impl World {
             }
             self.wake(HostId::new(number));
         }
-    }
-
-    /// Begins or ends the cut with this `number`.
-    pub(in crate::sim::world) fn switch_cut(&mut self, number: usize, ways: &Ways, begins: bool) {
-        self.switch_rule(number, Rule::new(number, ways.clone(), Effect::Cut), begins);
     }
 }
