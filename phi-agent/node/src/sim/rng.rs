@@ -50,6 +50,11 @@ impl SimRng {
         least + most.saturating_sub(least).mul_f64(self.unit())
     }
 
+    /// Like [`between`](Self::between), for the two ends of a range.
+    pub(super) fn within(&mut self, [least, most]: [Duration; 2]) -> Duration {
+        self.between(least, most)
+    }
+
     /// Returns a value of the standard normal distribution.
     ///
     /// Source: G. Box, M. Muller, *A note on the generation of random normal deviates*, 1958.

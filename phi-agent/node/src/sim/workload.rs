@@ -122,13 +122,13 @@ impl Program {
             *[Watch::Parent, Watch::Check, Watch::Heartbeats, Watch::Settings].get(rng.below(4))?;
         let has_check = matches!(watch, Watch::Check | Watch::Settings);
         let is_unusual = has_check && rng.chance(0.5);
-        let every = if is_unusual { rng.between(INTERVALS[0], INTERVALS[1]) } else { SECOND };
+        let every = if is_unusual { rng.within(INTERVALS) } else { SECOND };
         let mut program = Self {
             name: format!("s{number}").parse().ok()?,
             watch,
             port: NonZeroU16::new(80 + number)
                 .filter(|_| watch == Watch::Settings || rng.chance(0.5)),
-            grace: rng.chance(0.3).then(|| rng.between(TIMES[0], TIMES[1])),
+            grace: rng.chance(0.3).then(|| rng.within(TIMES)),
             every,
             life: Life::Dead,
             fails_check: false,
@@ -243,7 +243,7 @@ impl Program {
         } else if rng.chance(TROUBLE) {
             self.token = None;
         }
-        rng.chance(TROUBLE).then(|| rng.between(TIMES[0], TIMES[1]))
+        rng.chance(TROUBLE).then(|| rng.within(TIMES))
     }
 
     /// Returns whether it has crashed, and its agent could notice a start without `phi beat`.

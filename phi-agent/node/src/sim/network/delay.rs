@@ -31,10 +31,7 @@ impl Default for Delay {
 impl Delay {
     pub(in crate::sim) fn sample(&self, rng: &mut SimRng) -> Duration {
         let (median, factor) = match *self {
-            Self::LogNormal { spikes, .. } if rng.chance(spikes) => {
-                let [least, most] = SPIKE;
-                return rng.between(least, most);
-            }
+            Self::LogNormal { spikes, .. } if rng.chance(spikes) => return rng.within(SPIKE),
             Self::LogNormal { median, sigma, .. } => (median, libm::exp(sigma * rng.normal())),
             Self::Heavy { median, alpha } => {
                 let place = 2.0 * (1.0 - rng.unit());

@@ -36,9 +36,8 @@ pub(super) fn draw(nodes: usize, duration: Duration, rng: &mut SimRng) -> Vec<Fa
     let calm = Duration::from_secs(CALM_S);
     let (mut faults, mut at) = (Vec::new(), calm);
     loop {
-        let [outage, after] = [OUTAGE_S, AFTER_S].map(|[least, most]| {
-            rng.between(Duration::from_secs(least), Duration::from_secs(most))
-        });
+        let outage = rng.within(OUTAGE_S.map(Duration::from_secs));
+        let after = rng.within(AFTER_S.map(Duration::from_secs));
         if at + outage + after > duration {
             return faults;
         }

@@ -37,7 +37,6 @@ pub(super) fn draw(nodes: usize, duration: Duration, rng: &mut SimRng) -> Vec<Fa
     let quiet_from = duration.saturating_sub(CALM_LAST.min(duration / 4));
     let mut faults = Vec::new();
     let mut at = START.min(duration / 4);
-    let [least, most] = GAP;
     if nodes > 2 && rng.chance(0.5) {
         let at = rng.between(at, quiet_from);
         let action = Action::Host(Hosts::of([nodes - 1]), HostFault::Join);
@@ -55,7 +54,7 @@ pub(super) fn draw(nodes: usize, duration: Duration, rng: &mut SimRng) -> Vec<Fa
         one_stays_dead &= !stays;
         let lasts = (!stays).then(|| length.min(quiet_from.saturating_sub(at)));
         faults.push(Fault { kind, at, lasts, action });
-        at += rng.between(least, most);
+        at += rng.within(GAP);
     }
     faults.extend(during_start(nodes, START.min(duration / 4), rng));
     faults

@@ -41,9 +41,8 @@ pub(super) fn draw(nodes: usize, duration: Duration, rng: &mut SimRng) -> Vec<Fa
     let mut faults = if rng.chance(0.5) { mixed::draw(nodes, duration, rng) } else { Vec::new() };
     let mut end = Duration::ZERO;
     loop {
-        let [calm, outage] = [CALM_S, OUTAGE_S].map(|[least, most]| {
-            rng.between(Duration::from_secs(least), Duration::from_secs(most))
-        });
+        let calm = rng.within(CALM_S.map(Duration::from_secs));
+        let outage = rng.within(OUTAGE_S.map(Duration::from_secs));
         let mut at = end + calm;
         end = at + outage;
         if end > duration {

@@ -47,9 +47,7 @@ impl Prelude {
         }
         let count = 1 + rng.below(HOSTS_MAX.min(nodes));
         let hosts = rng.choose(count, nodes);
-        let [shortest, longest] = LENGTH;
-        let blackout =
-            |host: &usize| Blackout { host: *host, length: rng.between(shortest, longest) };
+        let blackout = |host: &usize| Blackout { host: *host, length: rng.within(LENGTH) };
         Self { blackouts: hosts.iter().chain(&hosts).map(blackout).collect() }
     }
 

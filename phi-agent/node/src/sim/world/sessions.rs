@@ -193,8 +193,7 @@ impl World {
         };
         host.end();
         self.truth.ended(id.index(), Phase::Crashed);
-        let [least, most] = RESTART;
-        let wait = self.rng.between(least, most);
+        let wait = self.rng.within(RESTART);
         self.event_queue.schedule(self.now + wait, Event::Start(id));
     }
 

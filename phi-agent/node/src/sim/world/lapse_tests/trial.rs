@@ -45,8 +45,7 @@ impl History {
     }
 
     pub(super) fn draw(&mut self, seconds: Range<f64>) -> f64 {
-        let [least, most] = [seconds.start, seconds.end].map(Duration::from_secs_f64);
-        self.rng.between(least, most).as_secs_f64()
+        self.rng.within([seconds.start, seconds.end].map(Duration::from_secs_f64)).as_secs_f64()
     }
 
     /// Adds a fault that lasts to the end.

@@ -112,7 +112,7 @@ impl Site {
         let end = self.draw_end();
         for host in hosts {
             self.take_all(&[end.clone(), Step::StartAgent], &[*host], 3 * SECOND);
-            let gap = self.rng.between(gaps[0], gaps[1]);
+            let gap = self.rng.within(gaps);
             self.pass(gap);
         }
     }

@@ -93,12 +93,11 @@ impl Jobs {
 
     fn crash_loop(&mut self) {
         self.site.note("crash-loop");
-        let [shortest, longest] = LIFE;
         // In some loops, no process lives until its first look at the services.
-        let longest_life = self.site.rng.between(shortest, longest);
+        let longest_life = self.site.rng.within(LIFE);
         for _ in 0..=self.site.rng.below(CRASHES_MAX) {
             self.kill(Step::KillAgent);
-            let pause = self.site.rng.between(shortest, longest);
+            let pause = self.site.rng.within(LIFE);
             self.pass(pause);
             self.start();
             self.pass_up_to(longest_life);

@@ -100,7 +100,7 @@ enum Action {
 
 pub(super) fn run(scenario: &Scenario, seed: u64, with_story: bool) -> Site {
     let mut days = Days::new(scenario, seed, with_story);
-    let (end, pace) = (scenario.duration, days.site.rng.between(PACE[0], PACE[1]));
+    let (end, pace) = (scenario.duration, days.site.rng.within(PACE));
     while days.site.goes_on(end) {
         // Half of the tasks follow another one as quickly as the lines of a script.
         let mean = if days.site.rng.chance(0.5) { pace } else { MOMENT };
