@@ -66,13 +66,7 @@ impl Site {
     pub(super) fn run_job(&mut self, host: usize, status: u8) {
         let Some(job) = self.ledger[host].jobs.first() else { return };
         let token = u32::try_from(self.rng.bits() >> 32).unwrap_or(0);
-        let reason = if status == 0 { ServiceReason::Ended } else { ServiceReason::Exited };
-        let beat = Beat {
-            source: Source::Reporter(Reporter { token, pid: Some(1) }),
-            is_last: true,
-            program_end: Some(ProgramEnd::Status(status)),
-            ..Beat::own(job.declared.name.clone(), USER, reason)
-        };
+        let beat = report_of_run(&job.declared, token, Some(ProgramEnd::Status(status)));
         self.take(Step::ReportRun(Box::new(beat)), host);
     }
 
@@ -206,5 +200,20 @@ impl Site {
         while !self.ledger.absent().is_empty() && self.ledger.has_majority() {
             self.pass(SECOND);
         }
+    }
+}
+
+/// Returns what the `phi beat` with this `token` reports: a heartbeat, or the end of its run.
+pub(super) fn report_of_run(job: &DeclaredJob, token: u32, end: Option<ProgramEnd>) -> Beat {
+    let reason = match end {
+        None => ServiceReason::Alive,
+        Some(ProgramEnd::Status(0) | ProgramEnd::Signal(_)) => ServiceReason::Ended,
+        Some(ProgramEnd::Status(_)) => ServiceReason::Exited,
+    };
+    Beat {
+        source: Source::Reporter(Reporter { token, pid: Some(1) }),
+        is_last: end.is_some(),
+        program_end: end,
+        ..Beat::own(job.name.clone(), job.uid, reason)
     }
 }

@@ -5,9 +5,10 @@ use std::time::Duration;
 
 use phi_core::Timestamp;
 
-use crate::services::{Beat, DeclaredJob, ProgramEnd, Reporter, ServiceReason, Source};
+use crate::services::{Beat, DeclaredJob, ProgramEnd};
 use crate::sim::rng::SimRng;
 use crate::sim::world::script::SECOND;
+use crate::sim::world::script::routines::report_of_run;
 
 /// The chance that a job is in no crontab, and so never runs.
 const FORGOTTEN: f64 = 0.2;
@@ -98,17 +99,6 @@ impl Run {
         if matches!(self.end, ProgramEnd::Status(_)) {
             self.result_wait = KNOWN_RESULT_WAIT;
         }
-        let program_end = (now >= self.ends_at).then_some(self.end);
-        let reason = match program_end {
-            None => ServiceReason::Alive,
-            Some(ProgramEnd::Status(0) | ProgramEnd::Signal(_)) => ServiceReason::Ended,
-            Some(ProgramEnd::Status(_)) => ServiceReason::Exited,
-        };
-        Some(Beat {
-            source: Source::Reporter(Reporter { token: self.token, pid: Some(1) }),
-            is_last: program_end.is_some(),
-            program_end,
-            ..Beat::own(job.name.clone(), job.uid, reason)
-        })
+        Some(report_of_run(job, self.token, (now >= self.ends_at).then_some(self.end)))
     }
 }
