@@ -46,7 +46,6 @@ impl Expected {
 
 impl Grade {
     pub(super) fn of(named: &[Named], truth: &Truth, scenario: &Scenario, begin: Duration) -> Self {
-        let words = |it: &Finding| format!("{} {}", it.kind.as_str(), it.subject);
         let (mut wrong, mut first, mut open) = (BTreeSet::new(), BTreeMap::new(), BTreeSet::new());
         for Named { at, observer, finding } in named {
             if finding.is_over {
@@ -73,6 +72,10 @@ impl Grade {
         let beginnings = (0..scenario.nodes).map(begun).max().unwrap_or(0);
         Self { named_after, wrong, beginnings, member_time }
     }
+}
+
+pub(super) fn words(finding: &Finding) -> String {
+    format!("{} {}", finding.kind.as_str(), finding.subject)
 }
 
 #[cfg(test)]

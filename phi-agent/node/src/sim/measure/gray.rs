@@ -56,12 +56,12 @@ pub const GRAY_CASES: &[GrayCase] = &[
     case("zone-lost", 10, Plan::lost_zone),
     case("zones-split", 30, Plan::split),
     case("zone-loses-30", 75, Plan::lossy_zone),
-    case("only-neighbours", 90, |plan| plan.cut_host("cut-from-the-others")),
-    case("all-but-neighbours", 30, |plan| plan.cut_host("cut-from-its-ring")),
+    case("only-neighbours", 90, |plan| plan.bad_host("cut-from-the-others", Kind::Cut)),
+    case("all-but-neighbours", 30, |plan| plan.bad_host("cut-from-its-ring", Kind::Cut)),
     // The third failure begins after 20 s, and after 8 s. Then it must be noticed.
-    case("cable-flaps", 30, Plan::flapping_cable),
+    case("cable-flaps", 30, |plan| plan.bad_host("cable", Kind::Flapping)),
     case("agent-crashes", 15, Plan::crashing_agent),
-    case("agent-stalls", 30, Plan::stalling_agent),
+    case("agent-stalls", 30, |plan| plan.bad_host("pause", Kind::Stalling)),
     case("host-slow", 30, Plan::slow_host),
     case("all-lose-30", 75, Plan::lossy_network),
     case("far-zone", 75, Plan::far_zone),
@@ -123,8 +123,20 @@ impl Plan {
         );
     }
 
+    /// Adds a fault of one host, with the usual times of that fault.
+    pub(super) fn hit_host(&mut self, name: &str, host: usize) {
+        let nodes = format!("nodes = [{host}]");
+        match name {
+            "cable" => self.repeated("cut", host, (5_000, 10_000)),
+            "pause" => self.repeated(name, host, (4_000, 4_250)),
+            "restart-storm" => self.fault(name, &format!("{nodes}\nevery = '4s'")),
+            "delay" => self.fault(name, &format!("{nodes}\nmedian = '600ms'\nsigma = 0.05")),
+            _ => self.fault(name, &nodes),
+        }
+    }
+
     /// Adds a fault that comes again and again.
-    pub(super) fn repeated(&mut self, name: &str, host: usize, (for_ms, every_ms): (u64, u64)) {
+    fn repeated(&mut self, name: &str, host: usize, (for_ms, every_ms): (u64, u64)) {
         for round in 0..1_000 * self.lasts_s / every_ms {
             self.fault_at(name, &format!("nodes = [{host}]"), (round * every_ms, for_ms));
         }
@@ -175,31 +187,19 @@ impl Plan {
         self.fault("loss", &format!("nodes = {:?}\nshare = 0.3", self.zone(zone)));
     }
 
-    fn cut_host(&mut self, fault: &str) {
-        let host = self.host(Kind::Cut, None);
-        self.fault(fault, &format!("nodes = [{host}]"));
-    }
-
-    fn flapping_cable(&mut self) {
-        let host = self.host(Kind::Flapping, None);
-        self.truth.excused.push(host);
-        self.repeated("cut", host, (5_000, 10_000));
+    /// Lets the fault `name` hit one more host, and expects a finding of this `kind` about it.
+    fn bad_host(&mut self, name: &str, kind: Kind) {
+        let host = self.host(kind, None);
+        self.truth.excused.extend((kind == Kind::Flapping).then_some(host));
+        self.hit_host(name, host);
     }
 
     fn crashing_agent(&mut self) {
-        let host = self.host(Kind::Flapping, None);
-        self.truth.excused.push(host);
-        self.fault("restart-storm", &format!("nodes = [{host}]\nevery = '4s'"));
-    }
-
-    fn stalling_agent(&mut self) {
-        let host = self.host(Kind::Stalling, None);
-        self.repeated("pause", host, (4_000, 4_250));
+        self.bad_host("restart-storm", Kind::Flapping);
     }
 
     fn slow_host(&mut self) {
-        let host = self.host(Kind::Slow, None);
-        self.fault("delay", &format!("nodes = [{host}]\nmedian = '600ms'\nsigma = 0.05"));
+        self.bad_host("delay", Kind::Slow);
     }
 
     fn lossy_network(&mut self) {

@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use super::grade::{Expected, Grade};
+use super::grade::{Expected, Grade, words};
 use super::gray::Plan;
 use super::layout::{Form, Layout, Target};
 use crate::findings::{Direction, Finding, Kind, Subject};
@@ -113,7 +113,6 @@ impl Trouble {
             named.iter().map(|it| &it.finding).filter(|it| is_healthy(it, &faults, &layout));
         let (hosts, groups): (Vec<_>, _) =
             blamed.partition(|it| matches!(it.subject, Subject::Host(_)));
-        let words = |it: &Finding| format!("{} {}", it.kind.as_str(), it.subject);
         let can_tell = can_tell(&faults, &layout);
         let is_named = grade.wrong.is_empty()
             && grade.named_after.is_some_and(|it| it <= Duration::from_secs(goal_s));
@@ -193,10 +192,7 @@ impl Fault {
             String::new()
         };
         match self.name {
-            "cable" => plan.repeated("cut", host, (5_000, 10_000)),
-            "pause" => plan.repeated("pause", host, (4_000, 4_250)),
-            "restart-storm" => plan.fault(self.name, &format!("{nodes}\nevery = '4s'")),
-            "delay" => plan.fault(self.name, &format!("{nodes}\nmedian = '600ms'\nsigma = 0.05")),
+            "cable" | "pause" | "restart-storm" | "delay" => plan.hit_host(self.name, host),
             // One rule, because two would both hit the links inside a group.
             name if those.len() == plan.nodes && *way == Direction::Both => {
                 plan.fault(name, &format!("{nodes}\n{share}"));
