@@ -19,17 +19,20 @@ const LEAD: Duration = Duration::from_secs(15);
 /// The chance that an outage is a partial partition, or comes with one.
 const PARTIAL: f64 = 0.25;
 
-const DEATH: (&str, HostFault) = ("host-death", HostFault::HostDeath);
-const CRASH: (&str, HostFault) = ("crash", HostFault::Crash);
-const STOP: (&str, HostFault) =
-    ("away", HostFault::Leave { back_within: Some(Duration::from_secs(30)) });
+/// A fault of hosts, with its name in the story and in the summary.
+pub(super) type NamedFault = (&'static str, HostFault);
+
+pub(super) const PAUSE: NamedFault = ("pause", HostFault::Pause);
+pub(super) const DEATH: NamedFault = ("host-death", HostFault::HostDeath);
+pub(super) const CRASH: NamedFault = ("crash", HostFault::Crash);
+const STOP: NamedFault = ("away", HostFault::Leave { back_within: Some(Duration::from_secs(30)) });
 
 /// Each outage has steps, which hit the same hosts one after the other, and all end together.
-const OUTAGES: [&[(&str, HostFault)]; 9] = [
+const OUTAGES: [&[NamedFault]; 9] = [
     &[DEATH],
     &[CRASH],
     &[STOP],
-    &[("pause", HostFault::Pause)],
+    &[PAUSE],
     &[("firewall", HostFault::Firewall)],
     &[CRASH, DEATH],
     &[STOP, DEATH],

@@ -7,6 +7,7 @@
 use std::ops::Range;
 use std::time::Duration;
 
+use super::outages::{CRASH, DEATH, NamedFault, PAUSE};
 use super::partial;
 use crate::sim::fault::{Action, Fault, FaultKind, HostFault};
 use crate::sim::network::effect::Effect;
@@ -104,12 +105,12 @@ struct Plan<'a> {
 impl Plan<'_> {
     /// Up to half of the hosts die. Some others pause while new observers take over.
     fn pause_during_takeover(&mut self, tolerated: Duration) {
-        let dead = Action::Host(self.some_hosts(self.nodes / 2), HostFault::HostDeath);
-        self.add("host-death", dead, FORMED, FIRST_PARTITION.saturating_sub(FORMED));
+        let dead = self.some_hosts(self.nodes / 2);
+        self.hit(dead, DEATH, FORMED, FIRST_PARTITION.saturating_sub(FORMED));
         for host in self.some_hosts(self.nodes / 2).iter() {
             let at = FORMED + self.seconds(0..5);
             let lasts = self.rng.between(tolerated / 2, tolerated);
-            self.add("pause", Action::Host(Hosts::of([host]), HostFault::Pause), at, lasts);
+            self.hit(Hosts::of([host]), PAUSE, at, lasts);
         }
     }
 
@@ -141,19 +142,19 @@ impl Plan<'_> {
         let from = at.saturating_sub(self.seconds(0..5)).max(FIRST_PARTITION);
         let until = at + lasts;
         let stall = self.rng.between(Duration::from_millis(500), Duration::from_secs(3));
-        let (name, fault) = match self.rng.below(4) {
+        let fault = match self.rng.below(4) {
             0 => ("slow", HostFault::Slow { late: stall }),
             1 => ("starve", HostFault::Starve),
             _ => return side.iter().for_each(|host| self.repeat_pause(host, stall, from..until)),
         };
-        self.add(name, Action::Host(side.clone(), fault), from, until.saturating_sub(from));
+        self.hit(side.clone(), fault, from, until.saturating_sub(from));
     }
 
     fn repeat_pause(&mut self, host: usize, stall: Duration, time: Range<Duration>) {
         let period = stall + self.rng.between(Duration::from_millis(500), Duration::from_secs(2));
         let mut at = time.start + self.rng.between(Duration::ZERO, period);
         while at < time.end {
-            self.add("pause", Action::Host(Hosts::of([host]), HostFault::Pause), at, stall);
+            self.hit(Hosts::of([host]), PAUSE, at, stall);
             at += period;
         }
     }
@@ -163,12 +164,8 @@ impl Plan<'_> {
     fn interrupt_one(&mut self, begin: Duration) {
         let host = self.some_hosts(1);
         let (at, lasts) = (begin + self.seconds(0..15), self.seconds(1..8));
-        let (name, fault) = if self.rng.chance(0.5) {
-            ("pause", HostFault::Pause)
-        } else {
-            ("crash", HostFault::Crash)
-        };
-        self.add(name, Action::Host(host, fault), at, lasts);
+        let fault = if self.rng.chance(0.5) { PAUSE } else { CRASH };
+        self.hit(host, fault, at, lasts);
     }
 
     /// Cuts the ways from some hosts to others, and perhaps the ways back.
@@ -198,7 +195,7 @@ impl Plan<'_> {
     fn lasting_death(&mut self, at: Duration) -> Duration {
         let hosts = self.some_hosts(self.nodes / 4);
         let lasts = self.seconds(40..70);
-        self.add("host-death", Action::Host(hosts, HostFault::HostDeath), at, lasts);
+        self.hit(hosts, DEATH, at, lasts);
         lasts
     }
 
@@ -206,27 +203,22 @@ impl Plan<'_> {
         let hosts = self.some_hosts(self.nodes / 4);
         // Short stops stretch the timeouts, and long ones let a host miss a whole partition.
         let lasts = if self.rng.chance(0.5) { self.seconds(0..5) } else { self.seconds(5..30) };
-        let (name, fault) = match self.rng.below(10) {
-            0..=2 => ("pause", HostFault::Pause),
+        let fault = match self.rng.below(10) {
+            0..=2 => PAUSE,
             3 => ("suspend", HostFault::Suspend),
-            4 | 5 => ("crash", HostFault::Crash),
-            6 | 7 => ("host-death", HostFault::HostDeath),
+            4 | 5 => CRASH,
+            6 | 7 => DEATH,
             8 => return self.swap_addresses(at),
             _ => return self.power_cut(at),
         };
-        self.add(name, Action::Host(hosts, fault), at, lasts);
+        self.hit(hosts, fault, at, lasts);
     }
 
     /// All hosts lose power, and boot one by one. Some get the address of another one.
     fn power_cut(&mut self, at: Duration) {
         for host in 0..self.nodes {
             let lasts = self.seconds(1..8);
-            self.add(
-                "host-death",
-                Action::Host(Hosts::of([host]), HostFault::HostDeath),
-                at,
-                lasts,
-            );
+            self.hit(Hosts::of([host]), DEATH, at, lasts);
         }
         self.swap_addresses(at);
     }
@@ -234,12 +226,7 @@ impl Plan<'_> {
     fn swap_addresses(&mut self, at: Duration) {
         let count = 2 + self.rng.below(self.nodes.saturating_sub(1));
         let hosts = Hosts::of(self.rng.choose(count, self.nodes));
-        self.add(
-            "swap-addresses",
-            Action::Host(hosts, HostFault::SwapAddresses),
-            at,
-            Duration::ZERO,
-        );
+        self.hit(hosts, ("swap-addresses", HostFault::SwapAddresses), at, Duration::ZERO);
     }
 
     /// Draws at least one host, and up to `most`.
@@ -250,6 +237,10 @@ impl Plan<'_> {
 
     fn seconds(&mut self, range: Range<u64>) -> Duration {
         self.rng.between(Duration::from_secs(range.start), Duration::from_secs(range.end))
+    }
+
+    fn hit(&mut self, hosts: Hosts, (name, fault): NamedFault, at: Duration, lasts: Duration) {
+        self.add(name, Action::Host(hosts, fault), at, lasts);
     }
 
     fn add(&mut self, name: &str, action: Action, at: Duration, lasts: Duration) {
