@@ -49,8 +49,7 @@ impl Site {
     }
 
     fn lists_as_failed(&self, host: usize) -> bool {
-        let services = self.world.process(HostId::new(host)).unwrap().engine().services();
-        services.board.listing().iter().any(|service| service.failed)
+        self.engine(host).services().board.listing().iter().any(|service| service.failed)
     }
 
     /// Lets a handler on each of these `hosts` ask once, as soon as its agent lists the failure.
@@ -170,18 +169,11 @@ fn on_a_slow_link_the_answer_is_pending_until_it_is_a_yes() {
     site.world.switch_rule(0, &ways, Effect::Delay(delay), true);
     site.pass(30 * SECOND);
     site.power_off(0..1);
-    let died = site.world.now;
-    while !site.lists_as_failed(1) {
-        assert!(site.world.now < died + 4 * PROMISED, "the failure is listed");
-        site.pass(STEP);
-    }
-    let listed = site.world.now;
-    while site.ask(1).is_pending() {
-        assert!(site.world.now < listed + PROMISED, "the confirmation ends");
-        site.pass(STEP);
-    }
+    site.wait_for(4 * PROMISED, STEP, |site| site.lists_as_failed(1)).expect("it is listed");
+    let pending = site.wait_for(PROMISED, STEP, |site| !site.ask(1).is_pending());
+    let pending = pending.expect("the confirmation ends");
     assert_eq!(site.ask(1).failed(), Some(true));
-    assert!(site.world.now > listed + Question::Failure.held_for(), "holding is not enough");
+    assert!(pending > Question::Failure.held_for(), "holding is not enough");
 }
 
 #[test]
@@ -207,23 +199,16 @@ fn failover_behind_a_hub(without: Option<&str>, fail: fn(&mut Site)) -> Option<D
     let (members, standby) = (12, 11);
     let mut site = site(&scenario(members, without), 0);
     let ids = site.world.ids();
-    let neighbours = site.world.process(PRIMARY).unwrap().node().observers(ids[standby]);
+    let neighbours = site.node(PRIMARY.index()).observers(ids[standby]);
     let hub = (1..standby).find(|host| !neighbours.contains(&ids[*host])).unwrap();
     let others = Hosts::of((0..standby).filter(|host| *host != hub));
     site.world.switch_cut(0, &Ways::Both(Hosts::of([standby]), others), true);
     site.pass(30 * SECOND);
-    assert!(site.world.process(HostId::new(standby)).unwrap().node().majority().is_held());
+    assert!(site.node(standby).majority().is_held());
     assert_ne!(site.ask(standby).failed(), Some(true));
 
     fail(&mut site);
-    let began = site.world.now;
-    while site.ask(standby).failed() != Some(true) {
-        site.pass(2 * STEP);
-        if site.world.now > began + PROMISED {
-            return None;
-        }
-    }
-    Some(site.world.now - began)
+    site.wait_for(PROMISED, 2 * STEP, |site| site.ask(standby).failed() == Some(true))
 }
 
 #[test]

@@ -70,9 +70,8 @@ impl Trial {
             for &host in &side {
                 answers.has_failed |= site.ask(host).failed() == Some(true);
             }
-            let node = |host: &usize| site.world.process(HostId::new(*host)).unwrap().node();
             let is_listed = side.iter().any(|host| site.lists_as_failed(*host));
-            let is_outvoted = side.iter().all(|host| !node(host).majority().is_held());
+            let is_outvoted = side.iter().all(|host| !site.node(*host).majority().is_held());
             answers.listed_after = answers.listed_after.or_else(|| is_listed.then_some(after));
             answers.outvoted_after =
                 answers.outvoted_after.or_else(|| is_outvoted.then_some(after));
@@ -116,7 +115,7 @@ impl Trial {
 /// Returns ten hosts: the observers of the server's host, and the members after it by id.
 fn witnesses_first(site: &Site) -> Vec<usize> {
     let ids = site.world.ids();
-    let observers = site.world.process(PRIMARY).unwrap().node().observers(ids[0]);
+    let observers = site.node(PRIMARY.index()).observers(ids[0]);
     let mut hosts: Vec<usize> = (1..MEMBERS).collect();
     hosts.sort_by_key(|host| (!observers.contains(&ids[*host]), ids[*host] < ids[0], ids[*host]));
     hosts.truncate(MEMBERS / 2);

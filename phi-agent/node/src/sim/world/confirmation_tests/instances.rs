@@ -20,20 +20,10 @@ fn two_instances(members: usize, without: Option<&str>, seed: u64) -> Site {
 }
 
 impl Site {
-    /// Returns the state that the asker lists for the instance on `host`.
-    fn listed_state(&self, host: HostId) -> ServiceState {
-        let id = self.world.hosts[host.index()].id;
-        let services = self.world.process(HostId::new(ASKER)).unwrap().engine().services();
-        services.board.listing().iter().find(|instance| instance.id == id).unwrap().state
-    }
-
     /// Returns whether the asker lists the instance on `host` as down within the promised time.
     fn comes_to_list_as_down(&mut self, host: HostId) -> bool {
-        let limit = self.world.now + PROMISED;
-        while self.listed_state(host) != ServiceState::Down && self.world.now < limit {
-            self.pass(STEP);
-        }
-        self.listed_state(host) == ServiceState::Down
+        let state = |site: &Self| site.listed(ASKER, host.index(), "s0").unwrap().state;
+        self.wait_for(PROMISED, STEP, |site| state(site) == ServiceState::Down).is_some()
     }
 
     fn crash_own_instance(&mut self) {

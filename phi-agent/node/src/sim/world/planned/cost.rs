@@ -44,7 +44,7 @@ impl Site {
     fn assert_all_know_of_maintenance(&self, seed: u64) {
         let id = self.world.hosts[HOST.index()].id;
         for observer in 1..self.world.hosts.len() {
-            let node = self.world.process(HostId::new(observer)).unwrap().node();
+            let node = self.node(observer);
             let liveness = node.member(id).unwrap().state.liveness;
             assert_eq!(liveness, Liveness::Away, "seed {seed}: n{observer}");
             assert!(node.records().is_in_maintenance(id), "seed {seed}: n{observer}");
@@ -161,7 +161,7 @@ fn a_member_that_restarts_during_the_wait_confirms() {
     let (time, confirmation) = site.timed_stop(HOST);
     assert!(matches!(confirmation, Confirmation::By(_)) && time <= ms(1_000), "{time:?}");
     let id = site.world.hosts[HOST.index()].id;
-    assert!(site.world.process(other).unwrap().node().records().is_in_maintenance(id));
+    assert!(site.node(other.index()).records().is_in_maintenance(id));
 }
 
 /// Method: the new process is cut off until it has begun to leave, so it learns only then that the

@@ -74,12 +74,8 @@ pub(super) fn run(case: &Case, without: Option<&str>) -> Ending {
 }
 
 impl Site {
-    pub(super) fn wait_until(&mut self, holds: impl Fn(&Self) -> bool) {
-        let limit = self.world.now + CALM;
-        while !holds(self) {
-            assert!(self.world.now < limit, "a step does not end");
-            self.pass(MOMENT);
-        }
+    pub(super) fn wait_until(&mut self, holds: impl Fn(&mut Self) -> bool) {
+        self.wait_for(CALM, MOMENT, holds).expect("each step ends");
     }
 
     pub(super) fn stop(&mut self, host: HostId, order: Step) {
@@ -137,7 +133,7 @@ impl Site {
             self.take(step, host);
         }
         self.wait_until(|site| {
-            let services = site.world.process(id).unwrap().engine().services();
+            let services = site.engine(host).services();
             work != Work::Recover
                 || !services.board.listing().iter().any(ServiceObservation::is_alarm)
         });

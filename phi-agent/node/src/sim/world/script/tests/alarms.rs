@@ -7,7 +7,7 @@ use super::super::checks::alarms::{Shown, shown_host};
 use super::super::scenarios::alarms::build;
 use super::super::{AWAY_ON_STOP, SIGTERM, SLOWEST_BOOT, START_LAG};
 use super::*;
-use crate::services::{Query, ServiceObservation, ServiceReason};
+use crate::services::{Query, ServiceReason};
 use crate::sim::world::script::Setting;
 use crate::wire::Labels;
 
@@ -28,14 +28,7 @@ fn on_site(hosts: usize, test: impl Fn(&mut Site)) {
 
 impl Site {
     fn shown(&self, reader: usize, host: usize) -> Shown {
-        shown_host(self.ledger[host].id, self.world.process(HostId::new(reader)).unwrap().engine())
-    }
-
-    /// Returns what `reader` says about the service `name` on `host`.
-    fn listed(&self, reader: usize, host: usize, name: &str) -> Option<&ServiceObservation> {
-        let services = self.world.process(HostId::new(reader)).unwrap().engine().services();
-        let mut all = services.board.listing().iter();
-        all.find(|service| service.id == self.ledger[host].id && service.name.as_str() == name)
+        shown_host(self.ledger[host].id, self.engine(reader))
     }
 
     /// Asserts what all running agents say about the server of `host`.

@@ -10,8 +10,11 @@ use phi_core::Timestamp;
 use super::checks::Agents;
 use super::ledger::Ledger;
 use super::{LAG, MOMENT, SECOND, Site, Step};
+use crate::engine::Engine;
 use crate::ident::NodeId;
 use crate::proto::Node;
+use crate::readiness::Readiness;
+use crate::services::ServiceObservation;
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
 use crate::sim::scenario::Scenario;
@@ -67,16 +70,49 @@ impl Site {
         Agents::of(&mut self.world)
     }
 
+    pub(crate) fn engine(&self, host: usize) -> &Engine {
+        self.world.process(HostId::new(host)).unwrap().engine()
+    }
+
     pub(crate) fn node(&self, host: usize) -> &Node {
-        self.world.process(HostId::new(host)).unwrap().node()
+        self.engine(host).node()
+    }
+
+    fn readiness(&self, host: usize) -> Readiness<'_> {
+        self.engine(host).readiness(self.world.hosts[host].clock.shown(self.world.now))
+    }
+
+    /// Returns what `reader` says about the service `name` on `host`.
+    pub(crate) fn listed(
+        &self,
+        reader: usize,
+        host: usize,
+        name: &str,
+    ) -> Option<&ServiceObservation> {
+        let mut all = self.engine(reader).services().board.listing().iter();
+        all.find(|service| service.id == self.ledger[host].id && service.name.as_str() == name)
+    }
+
+    /// Looks after each `step` whether a condition `holds`. Returns how long that has taken, or
+    /// `None` after the `limit`.
+    pub(crate) fn wait_for(
+        &mut self,
+        limit: Duration,
+        step: Duration,
+        holds: impl Fn(&mut Self) -> bool,
+    ) -> Option<Duration> {
+        let began = self.world.now;
+        while !holds(self) {
+            if self.world.now >= began + limit {
+                return None;
+            }
+            self.pass(step);
+        }
+        Some(self.world.now - began)
     }
 
     /// Returns how long it takes until a condition `holds`, but at most a minute.
     fn time_until(&mut self, holds: impl Fn(&mut Self) -> bool) -> Duration {
-        let began = self.world.now;
-        while !holds(self) && self.world.now < began + 60 * SECOND {
-            self.pass(MOMENT);
-        }
-        self.world.now - began
+        self.wait_for(60 * SECOND, MOMENT, holds).unwrap_or(60 * SECOND)
     }
 }

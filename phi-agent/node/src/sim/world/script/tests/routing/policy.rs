@@ -20,12 +20,9 @@ impl Site {
     }
 
     fn has_first_server_failed(&self) -> bool {
-        let host = &self.world.hosts[self.client()];
-        let (engine, now) =
-            (host.process.as_ref().unwrap().engine(), host.clock.shown(self.world.now));
-        let who = "n0/s0".parse().unwrap();
-        let verdict =
-            engine.services().verdict(Some(&who), Question::Failure, engine.readiness(now));
+        let (client, who) = (self.client(), "n0/s0".parse().unwrap());
+        let services = self.engine(client).services();
+        let verdict = services.verdict(Some(&who), Question::Failure, self.readiness(client));
         verdict.failed() == Some(true)
     }
 }

@@ -7,11 +7,7 @@ impl Site {
     fn extra_wait(&mut self) -> Duration {
         let client = self.client();
         self.take_all(&[SIGTERM, StartAgent], &[client], SECOND);
-        self.time_until(|site| {
-            let host = &site.world.hosts[client];
-            let engine = host.process.as_ref().unwrap().engine();
-            engine.readiness(host.clock.shown(site.world.now)).for_lists().is_ok()
-        });
+        self.time_until(|site| site.readiness(client).for_lists().is_ok());
         self.time_until(|site| site.list_of(client).is_some())
     }
 
@@ -100,9 +96,7 @@ fn an_agent_that_waits_for_missing_members_never_calls_its_services_current() {
     site.take_on(KillAgent, &[0, 1, 2, 3, 4], ZERO);
     site.take_on(StartAgent, &[0, 1, 2], SECOND);
     let wait = site.time_until(|site| {
-        let host = &site.world.hosts[0];
-        let engine = host.process.as_ref().unwrap().engine();
-        let readiness = engine.readiness(host.clock.shown(site.world.now));
+        let readiness = site.readiness(0);
         assert!(!readiness.for_clients() || readiness.for_lists().is_ok());
         readiness.for_clients()
     });
