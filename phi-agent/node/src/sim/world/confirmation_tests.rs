@@ -7,6 +7,7 @@ use std::ops::Range;
 use std::time::Duration;
 
 use super::script::{SECOND, Site};
+use super::trials::scenario;
 use crate::proto::Profile;
 use crate::services::verdict::{Question, Verdict};
 use crate::sim::facts::Phase;
@@ -22,11 +23,6 @@ const PRIMARY: HostId = HostId(0);
 const STEP: Duration = Duration::from_millis(50);
 /// The promised time until a dead service has failed.
 const PROMISED: Duration = Duration::from_secs(15);
-
-fn scenario(members: usize, without: Option<&str>) -> Scenario {
-    let scenario = Scenario::quiet("confirmation", members, Duration::from_hours(1));
-    without.into_iter().fold(scenario, |scenario, safeguard| scenario.without(safeguard).unwrap())
-}
 
 fn site(scenario: &Scenario, seed: u64) -> Site {
     let mut site = Site::unchecked(scenario, seed, &[(PRIMARY, Watch::Settings)]);

@@ -15,8 +15,8 @@ use crate::findings::{Hint, Kind};
 use crate::proto::{Profile, Standing};
 use crate::sim::history::State;
 use crate::sim::scenario::{Prelude, Scenario};
+use crate::sim::world::trials::set_profile;
 use crate::sim::world::{START, World};
-use crate::wire::Interval;
 
 const BAD: usize = 0;
 const CLEAN: usize = 1;
@@ -330,8 +330,7 @@ fn long_a_faster_neighbour_costs_no_host_its_majority_in_a_tolerated_blackout() 
         let mut history = History::new(seed, 5..6);
         history.configure = |host, config| {
             if host == CLEAN {
-                config.identity.interval = Interval::new(Profile::Local.interval()).unwrap();
-                config.detection = Profile::Local.detection();
+                set_profile(Profile::Local, config);
             }
         };
         history.blackouts(8, &[BAD], 1.9..2.0);

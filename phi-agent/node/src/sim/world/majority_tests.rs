@@ -6,10 +6,10 @@
 
 mod watching;
 
+use super::trials::{seed, set_profile};
 use crate::proto::{Config, Majority, Profile};
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
-use crate::wire::Interval;
 use watching::*;
 
 #[test]
@@ -109,11 +109,6 @@ fn long_only_the_larger_side_keeps_its_majority_while_many_hosts_stall() {
     assert!(healed.last_lack < 50.0 && healed.turns_max <= 3 * TURNS_MAX, "{healed:?}");
     assert!(healed.lacking.iter().all(|host| smaller.contains(host)), "{healed:?}");
     assert_no_findings(world);
-}
-
-fn set_profile(profile: Profile, config: &mut Config) {
-    config.identity.interval = Interval::new(profile.interval()).unwrap();
-    config.detection = profile.detection();
 }
 
 /// Method: the odd member is the first in line in one run, and the last in another.

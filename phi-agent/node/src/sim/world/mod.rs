@@ -21,6 +21,8 @@ mod records;
 pub(super) mod script;
 mod services;
 mod sessions;
+#[cfg(test)]
+mod trials;
 mod turn;
 
 use std::collections::{BTreeMap, BTreeSet};

@@ -8,6 +8,7 @@ use crate::proto::Profile;
 use crate::sim::facts::Phase;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::{HostId, Hosts};
+use crate::sim::world::trials;
 
 const MEMBERS: usize = 21;
 /// The time between two questions, and between two moments at which the cut heals.
@@ -156,10 +157,9 @@ fn long_a_sample_of_heals_gives_no_failure() {
 #[test]
 #[ignore = "takes minutes: .ci/full confirmation"]
 fn full_no_heal_gives_a_failure() {
-    let first = std::env::var("PHI_SEED").map_or(0, |seed| seed.parse().expect("a number"));
     let mut wrong = Vec::new();
     for profile in [Profile::Lan, Profile::Wan] {
-        for (seed, case) in (first..).zip(CASES) {
+        for (seed, case) in (trials::seed()..).zip(CASES) {
             let trial = Trial { profile, ..Trial::new(case, seed) };
             println!("{trial:?}: {:?}", trial.run(None));
             wrong.extend(trial.wrong_heals(1).into_iter().map(|offset| (trial, offset)));

@@ -10,9 +10,8 @@ use crate::services::verdict::Who;
 use crate::sim::history::{Change, Moment, State};
 use crate::sim::place::HostId;
 use crate::sim::rng::SimRng;
-use crate::sim::scenario::Scenario;
 use crate::sim::world::script::Agents;
-use crate::sim::world::{START, World};
+use crate::sim::world::{START, World, trials};
 use crate::wire::Interval;
 
 pub(super) const USUAL: Duration = Duration::from_millis(3_250);
@@ -22,7 +21,7 @@ const STEP: Duration = Duration::from_millis(50);
 
 /// Returns so many seeds. `PHI_SEED` chooses another batch of them.
 pub(super) fn seeds(count: u64) -> Range<u64> {
-    let batch: u64 = std::env::var("PHI_SEED").map_or(0, |seed| seed.parse().unwrap());
+    let batch = trials::seed();
     batch * count..(batch + 1) * count
 }
 
@@ -85,27 +84,22 @@ impl History {
 
     /// Returns a run that has reached the time of the next fault.
     pub(super) fn run(&self) -> Run {
-        self.start(&self.scenario(), self.now)
+        self.start(None, self.now)
     }
 
     /// Returns a run that is about to have the first fault.
     pub(super) fn begin(&self) -> Run {
-        self.start(&self.scenario(), FORMED_S)
+        self.start(None, FORMED_S)
     }
 
     /// Runs the same history with agents that learn nothing from lapses.
     pub(super) fn run_without_rule(&self) -> Run {
-        self.start(&self.scenario().without("lapses").unwrap(), self.now)
+        self.start(Some("lapses"), self.now)
     }
 
-    fn scenario(&self) -> Scenario {
-        let (nodes, faults) = (self.nodes, self.faults.join(",\n"));
-        let text = format!("title = 't'\nnodes = {nodes}\nduration = '2h'\nfault = [{faults}]");
-        Scenario::parse("test", &text).unwrap()
-    }
-
-    fn start(&self, scenario: &Scenario, until_s: f64) -> Run {
-        let mut world = World::new(scenario, self.seed, true).without_checkers();
+    fn start(&self, without: Option<&str>, until_s: f64) -> Run {
+        let scenario = trials::scenario_with(self.nodes, &self.faults, without);
+        let mut world = World::new(&scenario, self.seed, true).without_checkers();
         world.configure = self.configure;
         world.run_until(START + Duration::from_secs_f64(until_s));
         Run { world }

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use crate::sim::place::HostId;
-use crate::sim::scenario::Scenario;
+use crate::sim::world::trials::{scenario_with, seed};
 use crate::sim::world::{START, World};
 
 const STEP: Duration = Duration::from_millis(100);
@@ -16,22 +16,16 @@ pub(super) fn size() -> usize {
     std::env::var("PHI_MEMBERS").map_or(40, |count| count.parse().unwrap())
 }
 
-pub(super) fn seed() -> u64 {
-    std::env::var("PHI_SEED").map_or(0, |seed| seed.parse().unwrap())
-}
-
 /// Returns the hosts in the order of their ids.
 pub(super) fn line(size: usize) -> Vec<usize> {
-    let ids = World::new(&Scenario::quiet("ids", size, STEP), seed(), false).ids();
+    let ids = new_world(size, &[]).ids();
     let mut hosts: Vec<usize> = (0..size).collect();
     hosts.sort_by_key(|host| ids[*host]);
     hosts
 }
 
 pub(super) fn new_world(size: usize, faults: &[String]) -> World {
-    let text =
-        format!("title = 't'\nnodes = {size}\nduration = '1h'\nfault = [{}]", faults.join(",\n"));
-    World::new(&Scenario::parse("test", &text).unwrap(), seed(), false)
+    World::new(&scenario_with(size, faults, None), seed(), false)
 }
 
 /// What the members have done during some time.

@@ -3,7 +3,7 @@
 use std::assert_matches;
 use std::time::Duration;
 
-use super::site::MAINTENANCE;
+use super::site::{MAINTENANCE, ms, with_servers};
 use super::view::View;
 use crate::engine::Input;
 use crate::proto::{Confirmation, Liveness};
@@ -11,22 +11,14 @@ use crate::sim::facts::Phase;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::{HostId, Hosts};
 use crate::sim::rng::SimRng;
-use crate::sim::scenario::Scenario;
-use crate::sim::workload::{USER, Watch};
+use crate::sim::workload::USER;
 use crate::sim::world::script::{SIGTERM, Site};
 use crate::wire::Labels;
 
 const HOST: HostId = HostId(0);
 
-const fn ms(millis: u64) -> Duration {
-    Duration::from_millis(millis)
-}
-
-/// Returns a cluster in which each host has a server.
 fn site(members: usize, seed: u64) -> Site {
-    let scenario = Scenario::quiet("stops", members, Duration::from_mins(10));
-    let servers: Vec<_> = (0..members).map(|host| (HostId::new(host), Watch::Settings)).collect();
-    Site::unchecked(&scenario, seed, &servers)
+    with_servers(members, seed, None)
 }
 
 impl Site {

@@ -124,8 +124,7 @@ fn long_a_sample_of_planned_work_survives_one_fault() {
 #[test]
 #[ignore = "takes minutes: .ci/full planned"]
 fn all_planned_work_survives_one_fault() {
-    let seed = std::env::var("PHI_SEED").map_or(0, |seed| seed.parse().expect("a number"));
-    assert_no_difference(&case::all(seed));
+    assert_no_difference(&case::all(super::trials::seed()));
 }
 
 /// Method: the removal leaves a bare record. The other member is down for a moment, which takes

@@ -9,10 +9,10 @@ use crate::proto::{Confirmation, Leave};
 use crate::services::ServiceObservation;
 use crate::sim::place::{HostId, Hosts};
 use crate::sim::rng::SimRng;
-use crate::sim::scenario::Scenario;
 use crate::sim::workload::Watch;
 use crate::sim::world::script::Step::{self, StartAgent, StopAgent};
 use crate::sim::world::script::{SECOND, SIGTERM, Setting, Site};
+use crate::sim::world::trials::scenario;
 use crate::wire::Labels;
 
 /// All members know of a death by then.
@@ -32,11 +32,18 @@ pub(super) struct Ending {
     pub(super) views: Vec<View>,
 }
 
+pub(super) const fn ms(millis: u64) -> Duration {
+    Duration::from_millis(millis)
+}
+
+/// Returns a cluster in which each host has a server.
+pub(super) fn with_servers(members: usize, seed: u64, without: Option<&str>) -> Site {
+    let servers: Vec<_> = (0..members).map(|host| (HostId::new(host), Watch::Settings)).collect();
+    Site::unchecked(&scenario(members, without), seed, &servers)
+}
+
 pub(super) fn run(case: &Case, without: Option<&str>) -> Ending {
-    let mut scenario = Scenario::quiet("planned work", case.members, WINDOW);
-    if let Some(safeguard) = without {
-        scenario = scenario.without(safeguard).unwrap();
-    }
+    let scenario = scenario(case.members, without);
     let mut rng = SimRng::new(case.seed, 9);
     let chosen = rng.choose(3, case.members);
     let turn = rng.below(3);

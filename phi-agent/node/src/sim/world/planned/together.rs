@@ -2,34 +2,18 @@
 
 use std::time::Duration;
 
-use super::site::MAINTENANCE;
+use super::site::{MAINTENANCE, ms, with_servers};
 use super::view::View;
 use crate::sim::facts::Phase;
 use crate::sim::network::rule::Ways;
 use crate::sim::place::{HostId, Hosts};
 use crate::sim::rng::SimRng;
-use crate::sim::scenario::Scenario;
-use crate::sim::workload::Watch;
-use crate::sim::world::script::{SIGTERM, Site};
-
-const fn ms(millis: u64) -> Duration {
-    Duration::from_millis(millis)
-}
-
-/// Returns a cluster in which each host has a server.
-fn site(members: usize, seed: u64, hands_over: bool) -> Site {
-    let mut scenario = Scenario::quiet("stops", members, Duration::from_mins(10));
-    if !hands_over {
-        scenario = scenario.without("handover").unwrap();
-    }
-    let servers: Vec<_> = (0..members).map(|host| (HostId::new(host), Watch::Settings)).collect();
-    Site::unchecked(&scenario, seed, &servers)
-}
+use crate::sim::world::script::SIGTERM;
 
 /// The first `rack` hosts of seven are cut off for some seconds, and stop for maintenance with a
 /// `gap` between them. Returns whether another host ends up with a failure.
-fn rack_reboot_fails_over(rack: usize, gap: Duration, seed: u64, hands_over: bool) -> bool {
-    let mut site = site(7, seed, hands_over);
+fn rack_reboot_fails_over(rack: usize, gap: Duration, seed: u64, without: Option<&str>) -> bool {
+    let mut site = with_servers(7, seed, without);
     let cut = Ways::Between(vec![Hosts::of(0..rack)]);
     let heals_at = site.world.now + SimRng::new(seed, 0).between(ms(2_000), ms(4_500));
     site.world.switch_cut(0, &cut, true);
@@ -53,18 +37,18 @@ fn long_a_rack_that_stops_during_a_short_cut_causes_no_failover() {
     for rack in [2, 3] {
         let cases =
             || [0, 20, 300, 600].into_iter().flat_map(|gap| (0..5).map(move |it| (gap, it)));
-        let wrong = |hands_over| -> Vec<_> {
-            let fails = |(gap, seed): &_| rack_reboot_fails_over(rack, ms(*gap), *seed, hands_over);
+        let wrong = |without| -> Vec<_> {
+            let fails = |(gap, seed): &_| rack_reboot_fails_over(rack, ms(*gap), *seed, without);
             cases().filter(fails).collect()
         };
-        assert_eq!(wrong(true), [], "{rack} hosts");
-        assert!(!wrong(false).is_empty(), "{rack} hosts");
+        assert_eq!(wrong(None), [], "{rack} hosts");
+        assert!(!wrong(Some("handover")).is_empty(), "{rack} hosts");
     }
 }
 
 /// Returns the bytes with which all members stop, evenly spread over some `time`.
-fn shutdown_bytes(members: u32, time: Duration, hands_over: bool) -> u64 {
-    let mut site = site(members as usize, 0, hands_over);
+fn shutdown_bytes(members: u32, time: Duration, without: Option<&str>) -> u64 {
+    let mut site = with_servers(members as usize, 0, without);
     site.pass(ms(10_000));
     for host in &mut site.world.hosts {
         host.sent_bytes = 0;
@@ -81,7 +65,7 @@ fn shutdown_bytes(members: u32, time: Duration, hands_over: bool) -> u64 {
 #[ignore = "takes minutes: .ci/full confirmation"]
 fn full_a_shutdown_of_300_members_costs_at_most_twice_as_much_with_handovers() {
     for time in [ms(0), ms(1_000), ms(20_000)] {
-        let [with, without] = [true, false].map(|it| shutdown_bytes(300, time, it));
+        let [with, without] = [None, Some("handover")].map(|it| shutdown_bytes(300, time, it));
         println!("within {time:?}: {with} bytes, and {without} without handovers");
         assert!(with <= 2 * without);
     }
