@@ -54,7 +54,7 @@ fn long_the_majority_outlasts_a_wave_of_joins_and_returns_after_a_blackout() {
         ],
     );
     watch(&mut world, 20, "forming", all);
-    assert!(watch(&mut world, 40, "joins", |host, _| host < old).lacking.is_empty());
+    assert!(watch(&mut world, 40, "joins", |host| host < old).lacking.is_empty());
     // A member that hears no other one counts only itself.
     let blackout = watch(&mut world, 60, "blackout", all);
     assert!(blackout.last_lack < 50.0 && blackout.turns_max <= 3 * TURNS_MAX, "{blackout:?}");
@@ -104,7 +104,7 @@ fn long_only_the_larger_side_keeps_its_majority_while_many_hosts_stall() {
     let split = watch(&mut world, 35, "split", all);
     assert_eq!(split.lacking, smaller.iter().copied().collect());
     assert!(split.turns_max <= 3 * TURNS_MAX, "{split:?}");
-    assert_undisturbed(&watch(&mut world, 40, "larger side", |host, _| larger.contains(&host)));
+    assert_undisturbed(&watch(&mut world, 40, "larger side", |host| larger.contains(&host)));
     let healed = watch(&mut world, 60, "heal", all);
     assert!(healed.last_lack < 50.0 && healed.turns_max <= 3 * TURNS_MAX, "{healed:?}");
     assert!(healed.lacking.iter().all(|host| smaller.contains(host)), "{healed:?}");
@@ -191,7 +191,7 @@ fn long_the_larger_side_forms_a_new_line_if_the_whole_line_is_cut_off() {
     let cut = format!("{{ at = '20s', fault = 'partition', nodes = {smaller:?} }}");
     let mut world = new_world(size, &[cut]);
     watch(&mut world, 20, "forming", all);
-    let split = watch(&mut world, 40, "without the line", |host, _| larger.contains(&host));
+    let split = watch(&mut world, 40, "without the line", |host| larger.contains(&host));
     assert!(split.last_lack < 35.0, "{split:?}");
     assert_no_findings(world);
 }

@@ -90,35 +90,30 @@ fn long_hosts_with_lapses_that_die_together_get_the_longer_wait_only_if_they_are
     }
 }
 
+/// Splits a cluster, after up to `taught_max` hosts of the larger side have had lapses.
+fn delay_in_split(mut history: History, taught_max: usize) -> f64 {
+    let minority = 2 + history.rng.below(history.nodes / 2 - 1);
+    let taught = minority..minority + taught_max.min(history.nodes - minority);
+    history.teach(taught.clone());
+    assert_eq!(history.run().learnt(), taught.collect(), "seed {}", history.seed);
+    history.lasting(&split(&history, minority));
+    delay_of(&history, minority)
+}
+
 /// Method: up to six hosts of the larger side have had lapses.
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_minority_loses_its_majority_as_soon_as_without_lapses() {
-    let mut delays = Vec::new();
-    for seed in seeds(16) {
-        let mut history = History::new(seed, if seed % 4 < 2 { 4..9 } else { 9..31 });
-        let minority = 2 + history.rng.below(history.nodes / 2 - 1);
-        let taught = minority..history.nodes.min(minority + 6);
-        history.teach(taught.clone());
-        assert_eq!(history.run().learnt(), taught.collect(), "seed {seed}");
-        history.lasting(&split(&history, minority));
-        delays.push(delay_of(&history, minority));
-    }
+    let history = |seed| History::new(seed, if seed % 4 < 2 { 4..9 } else { 9..31 });
+    let delays: Vec<_> = seeds(16).map(|seed| delay_in_split(history(seed), 6)).collect();
     assert_give_up_as_soon(&delays);
 }
 
 #[test]
 #[ignore = "long: .ci/run"]
 fn long_a_minority_gives_up_as_soon_if_all_other_hosts_have_had_lapses() {
-    let mut delays = Vec::new();
-    for seed in seeds(16) {
-        let mut history = History::new(seed, if seed % 4 < 2 { 4..10 } else { 10..21 });
-        let minority = 2 + history.rng.below(history.nodes / 2 - 1);
-        history.teach(minority..history.nodes);
-        assert_eq!(history.run().learnt(), (minority..history.nodes).collect(), "seed {seed}");
-        history.lasting(&split(&history, minority));
-        delays.push(delay_of(&history, minority));
-    }
+    let history = |seed| History::new(seed, if seed % 4 < 2 { 4..10 } else { 10..21 });
+    let delays: Vec<_> = seeds(16).map(|seed| delay_in_split(history(seed), usize::MAX)).collect();
     assert_give_up_as_soon(&delays);
 }
 

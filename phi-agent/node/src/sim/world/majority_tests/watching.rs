@@ -45,7 +45,7 @@ pub(super) fn watch(
     world: &mut World,
     end_s: u64,
     what: &str,
-    is_watched: impl Fn(usize, Duration) -> bool,
+    is_watched: impl Fn(usize) -> bool,
 ) -> Seen {
     let (mut seen, began) = (Seen::default(), world.elapsed());
     for host in &mut world.hosts {
@@ -54,10 +54,10 @@ pub(super) fn watch(
     while world.now < START + Duration::from_secs(end_s) {
         world.run_until(world.now + STEP);
         let mut turns = 0;
-        for (host, fact) in world.truth.facts() {
+        for host in 0..world.hosts.len() {
             let Some(process) = world.process(HostId::new(host)) else { continue };
             turns += usize::from(process.node().is_collecting());
-            if !process.node().majority().is_held() && is_watched(host, world.now - fact.since) {
+            if !process.node().majority().is_held() && is_watched(host) {
                 seen.lacking.insert(host);
                 seen.last_lack = world.elapsed().as_secs_f64();
             }
@@ -82,6 +82,6 @@ pub(super) fn assert_no_findings(world: World) {
     assert_eq!(world.finish().0.findings, []);
 }
 
-pub(super) const fn all(_host: usize, _runs_for: Duration) -> bool {
+pub(super) const fn all(_host: usize) -> bool {
     true
 }
