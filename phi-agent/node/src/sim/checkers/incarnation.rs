@@ -4,28 +4,24 @@
 //! A node must believe a single hub about that, and the lie is the same message. `SECURITY.md`
 //! names this limit. The exception lasts for the run, because the observer keeps that incarnation.
 
+use std::collections::BTreeMap;
+
 use super::{Checker, Report};
 use crate::ident::Incarnation;
 use crate::sim::history::Observation;
 use crate::sim::truth::Truth;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Incarnations {
-    /// The last incarnation that each process had.
-    own: Vec<Incarnation>,
-}
-
-impl Incarnations {
-    pub(super) fn new(hosts: usize) -> Self {
-        Self { own: vec![Incarnation::default(); hosts] }
-    }
+    /// The last incarnation that the process on each host had.
+    own: BTreeMap<usize, Incarnation>,
 }
 
 impl Checker for Incarnations {
     fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         match observation {
             Observation::Incarnation { host, incarnation } => {
-                let Some(before) = self.own.get_mut(*host) else { return };
+                let before = self.own.entry(*host).or_default();
                 let forgot = truth.fact(*host).is_some_and(|fact| fact.forgot);
                 if incarnation < before && !forgot {
                     report(format!("n{host} went back from incarnation {before} to {incarnation}"));
@@ -72,7 +68,7 @@ mod tests {
         let later_start = Incarnation::of_start(FIRST.start + 1);
         for (observer, told, found) in [(0, refuted(5), 0), (2, refuted(5), 1), (0, later_start, 1)]
         {
-            let mut stage = Stage::new(3, Incarnations::new(3));
+            let mut stage = Stage::new(3, Incarnations::default());
             stage.truth.in_incarnation(1, FIRST);
             stage.truth.exposed_to_lies.insert((0, 1));
             stage.says(observer, 1, State::Alive, told);
@@ -84,7 +80,7 @@ mod tests {
     /// member. A disk that went back excuses the first.
     #[test]
     fn incarnations_must_not_go_back_or_be_invented() {
-        let mut stage = Stage::new(3, Incarnations::new(3));
+        let mut stage = Stage::new(3, Incarnations::default());
         stage.truth.in_incarnation(1, refuted(3));
         stage.show(&Observation::Incarnation { host: 1, incarnation: refuted(3) });
         stage.says(0, 1, State::Alive, refuted(3));

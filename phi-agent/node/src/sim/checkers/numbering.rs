@@ -1,29 +1,22 @@
 //! Events: their numbers start at 1 and have no gaps, and they add up to the lists of members and
 //! services, with each state, address, port and label.
 
+use std::collections::BTreeMap;
+
 use super::{Checker, Report};
 use crate::sim::history::{Entry, Observation};
 use crate::sim::truth::Truth;
 
-#[derive(Debug)]
+#[derive(Debug, Default)]
 pub(super) struct Events {
-    /// For each host, its latest session and the number of that session's last event.
-    last: Vec<(u32, u64)>,
+    /// The number of the last event of each process, by its host and the number of its session.
+    last: BTreeMap<(usize, u32), u64>,
 }
 
 impl Events {
-    pub(super) fn new(hosts: usize) -> Self {
-        Self { last: vec![(0, 0); hosts] }
-    }
-
     /// Returns the number of the last event of the present session.
     fn last(&mut self, host: usize, truth: &Truth) -> Option<&mut u64> {
-        let current = truth.fact(host)?.sessions;
-        let (session, number) = self.last.get_mut(host)?;
-        if *session != current {
-            (*session, *number) = (current, 0);
-        }
-        Some(number)
+        Some(self.last.entry((host, truth.fact(host)?.sessions)).or_default())
     }
 
     fn expect_next(&mut self, observer: usize, number: u64, truth: &Truth, report: Report<'_>) {
@@ -96,7 +89,7 @@ mod tests {
     /// Goal: a gap, a lost event, and a silent change or loss in the table are violations.
     #[test]
     fn each_change_needs_an_event() {
-        let mut stage = Stage::new(3, Events::new(3));
+        let mut stage = Stage::new(3, Events::default());
         stage.all_meet();
         let sound = [(1, State::Alive, FIRST), (2, State::Alive, FIRST)];
         stage.table(0, &sound);
@@ -114,7 +107,7 @@ mod tests {
     /// Goal: a new process starts its events at 1 again.
     #[test]
     fn a_restart_counts_from_one() {
-        let mut stage = Stage::new(2, Events::new(2));
+        let mut stage = Stage::new(2, Events::default());
         stage.all_meet();
         stage.truth.started(0, FIRST);
         stage.numbers[0] = 0;

@@ -15,25 +15,17 @@ const fn outputs_max(hosts: usize) -> usize {
 }
 
 #[derive(Debug)]
-pub(super) struct Sizes {
-    outputs_max: usize,
-}
-
-impl Sizes {
-    pub(super) const fn new(hosts: usize) -> Self {
-        Self { outputs_max: outputs_max(hosts) }
-    }
-}
+pub(super) struct Sizes;
 
 impl Checker for Sizes {
-    fn check(&mut self, observation: &Observation<'_>, _: &Truth, report: Report<'_>) {
+    fn check(&mut self, observation: &Observation<'_>, truth: &Truth, report: Report<'_>) {
         match observation {
             Observation::Turn { host, datagram_bytes, .. }
                 if *datagram_bytes > DATAGRAM_BYTES_MAX =>
             {
                 report(format!("n{host} sends a datagram of {datagram_bytes} bytes"));
             }
-            Observation::Turn { host, outputs, .. } if *outputs > self.outputs_max => {
+            Observation::Turn { host, outputs, .. } if *outputs > outputs_max(truth.hosts()) => {
                 report(format!("n{host} answers one input with {outputs} outputs"));
             }
             Observation::Table { observer, rows, .. } if rows.len() > MembersMax::MAX => {
@@ -53,7 +45,7 @@ mod tests {
     /// Goal: each size may reach its limit, but not exceed it.
     #[test]
     fn sizes_must_stay_within_their_limits() {
-        let mut stage = Stage::new(2, Sizes::new(2));
+        let mut stage = Stage::new(2, Sizes);
         let turn = |outputs, datagram_bytes| Observation::Turn {
             host: 0,
             outputs,
