@@ -15,6 +15,7 @@ FATAL = ("split-brain", "invariants", "determinism", "crash")
 # users act on, such as a list, an alarm, the majority or *failed*, so its own seed must be traced.
 CLEARED_BY_SYMPTOM = ("traffic",)
 CAUSES = Path(__file__).resolve().parents[1] / "phi-agent/node/src/sim/known-seeds.txt"
+CORNER_CASES = Path(__file__).resolve().parents[1] / "phi-agent/docs/design/corner-cases.md"
 # A rate is clearly higher if chance alone would give so many findings less often than this.
 CHANCE_MAX = 0.01
 # The largest cluster of each row in the table by size. The last row has no limit.
@@ -259,9 +260,16 @@ def test_each_known_symptom_quotes_a_text() -> None:
             assert not re.match(text, "something new"), f"this fits every finding: {symptom}"
 
 
+def test_each_known_cause_is_a_corner_case() -> None:
+    lines = CORNER_CASES.read_text().splitlines()
+    for cause in read_causes(CAUSES.read_text()):
+        assert cause.is_fixed or f"### {cause.title}" in lines, f"not described: {cause.title}"
+
+
 if __name__ == "__main__":
     test()
     test_only_its_seed_clears_a_wrong_answer()
     test_excuses_are_a_share_of_the_time()
     test_violations_are_counted_by_size()
     test_each_known_symptom_quotes_a_text()
+    test_each_known_cause_is_a_corner_case()
