@@ -5,7 +5,7 @@ use std::time::Duration;
 use phi_node::internal::proto::{AWAY_MAX, Confirmation};
 use serde::{Deserialize, Serialize};
 
-/// The request body. An empty body means the same as an empty object: leave for good.
+/// The request body. An empty body means the same as an empty object: leave permanently.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub(super) struct LeaveRequest {

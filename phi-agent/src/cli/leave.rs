@@ -1,4 +1,4 @@
-//! `phi leave`: stops the local agent, for good or for a while.
+//! `phi leave`: stops the local agent, permanently or for a while.
 
 use phi_node::ident::Name;
 use phi_node::internal::proto::AWAY_MAX;

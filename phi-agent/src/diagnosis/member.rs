@@ -241,7 +241,7 @@ fn to_do(member: &MemberView, all: &MembersView) -> Vec<String> {
         Liveness::Down | Liveness::Suspect => {
             let name = words::argument(member).unwrap_or_else(|| short_id(&member.id));
             let needs = if all.majority.held { "" } else { "; that needs a majority" };
-            let forget = format!("phi forget {name}, if it is gone for good{needs}");
+            let forget = format!("phi forget {name}, if it is gone permanently{needs}");
             let forget = (member.state == Liveness::Down).then_some(forget);
             [advice(member)].into_iter().chain(forget).collect()
         }

@@ -54,13 +54,13 @@ fn advice(seed: &SeedView, view: &MembersView, own: &SelfView) -> String {
             );
         }
         Some(SeedFault::Silent) => {
-            "if that host is gone for good, remove it from `seeds`, and then: systemctl reload \
+            "if that host is gone permanently, remove it from `seeds`, and then: systemctl reload \
              phi; if not, check that its agent runs, compare `phi key` here and there, and allow \
              UDP"
         }
         Some(SeedFault::NoRoute) if !view.is_alone() => {
-            "if its network is gone for good, correct `seeds`, and then: systemctl reload phi; if \
-             not, check the routes of this host: ip route"
+            "if its network is gone permanently, correct `seeds`, and then: systemctl reload phi; \
+             if not, check the routes of this host: ip route"
         }
         Some(SeedFault::NoRoute) => "give this host an address and a route: ip addr; ip route",
         Some(SeedFault::Refused) => "start an agent there, or correct `seeds` in the settings",

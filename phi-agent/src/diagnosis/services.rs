@@ -127,13 +127,13 @@ pub(crate) fn advice(it: &ServiceView) -> String {
             format!("check the disk of {member}; the next run ends this")
         }
         (ServiceReason::DeadlineLost, _) => format!(
-            "check the disk of {member}; the next heartbeat ends this. If the service is gone for \
-             good, run there: phi beat {name} --forget"
+            "check the disk of {member}; the next heartbeat ends this. If the service is gone \
+             permanently, run there: phi beat {name} --forget"
         ),
         (_, true) => format!("see `phi status {host}`"),
         // Its host may have no agent, and `phi beat` cannot reach an embedded member.
         (ServiceReason::PortClosed, false) if it.embedded => format!(
-            "see why {member} has ended, and start it again; if it is gone for good, run: \
+            "see why {member} has ended, and start it again; if it is gone permanently, run: \
              phi forget {host}"
         ),
         (_, false) if it.embedded => format!("see whether {member} hangs, and restart it if so"),
@@ -143,7 +143,7 @@ pub(crate) fn advice(it: &ServiceView) -> String {
                 if is_overdue { "whether it hangs or did not start" } else { "why it failed" };
             format!(
                 "see on {member} {question}; only a successful run ends this. If the job is gone \
-                 for good, remove it from the settings there, and reload"
+                 permanently, remove it from the settings there, and reload"
             )
         }
         _ if it.check_refused => format!(
@@ -160,22 +160,23 @@ pub(crate) fn advice(it: &ServiceView) -> String {
                  proxy of a container, add `address = \"{ip}\"` to its settings there, and reload"
             ),
             None => format!(
-                "{restart}; if it is gone for good, remove it from the settings there, and reload"
+                "{restart}; if it is gone permanently, remove it from the settings there, and \
+                 reload"
             ),
         },
         // A check command can test anything, even a server on another host.
         (ServiceReason::CheckFailed | ServiceReason::CheckTimeout, false) => format!(
             "see on {member} why its check fails; if a server has stopped, restart that server, \
-             unless a standby has replaced it. If the service is gone for good, end its \
+             unless a standby has replaced it. If the service is gone permanently, end its \
              `phi beat` there, and run: phi beat {name} --forget"
         ),
         // It may be a job, for which a restart means nothing. Other hosts cannot tell.
         (ServiceReason::Silent | ServiceReason::Overdue, false) => format!(
-            "see on {member} whether it hangs, has failed or did not start; if it is gone for \
-             good, run there: phi beat {name} --forget"
+            "see on {member} whether it hangs, has failed or did not start; if it is gone \
+             permanently, run there: phi beat {name} --forget"
         ),
         (_, false) => {
-            format!("{restart}; if it is gone for good, run there: phi beat {name} --forget")
+            format!("{restart}; if it is gone permanently, run there: phi beat {name} --forget")
         }
     }
 }

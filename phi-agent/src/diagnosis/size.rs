@@ -36,7 +36,7 @@ pub(super) fn absent(view: &MembersView) -> Option<String> {
         return None;
     }
     let advice = if has_turnover(view) {
-        ". If hosts are replaced for good, forget the old ones, and set `ephemeral = true`"
+        ". If hosts are replaced permanently, forget the old ones, and set `ephemeral = true`"
     } else {
         ""
     };
@@ -49,7 +49,7 @@ pub(super) fn expired(view: &MembersView) -> Option<String> {
     (expired >= EXPIRED_MAX).then(|| {
         format!(
             "Only {EXPIRED_MAX} expired hosts stay listed. Each further one drops the oldest, with \
-             its alarms, and the log names it. Forget those that are gone for good"
+             its alarms, and the log names it. Forget those that are gone permanently"
         )
     })
 }

@@ -129,7 +129,7 @@ pub(crate) fn advice(member: &MemberView) -> String {
         return repair;
     }
     let who = argument(member).unwrap_or_else(|| short_id(&member.id));
-    format!("if it is gone for good, run `phi forget {who}`; otherwise, {repair}")
+    format!("if it is gone permanently, run `phi forget {who}`; otherwise, {repair}")
 }
 
 fn how_to_repair(member: &MemberView) -> String {
@@ -214,7 +214,7 @@ pub(crate) fn event(event: &EventView) -> String {
         }
         EventName::State(Liveness::Left) => {
             let before = event.state_age_s.map(|age| format!(", {} before", coarse(age)));
-            "left for good".to_owned() + &before.unwrap_or_default()
+            "left permanently".to_owned() + &before.unwrap_or_default()
         }
         EventName::State(Liveness::Up) => up(event.agent_age_s),
         EventName::State(now) => because(&format!("{}{age}", state(*now))),

@@ -23,7 +23,7 @@ pub struct Settings {
     pub options: Options,
     /// The socket for local commands.
     pub socket: PathBuf,
-    /// How long this agent may be away after SIGTERM. `None` means that it leaves for good.
+    /// How long this agent may be away after SIGTERM. `None` means that it leaves permanently.
     pub away_on_stop: Option<Duration>,
     /// How long a member with the interval of this agent must be silent before that counts.
     pub patience: HumanDuration,

@@ -33,7 +33,7 @@ fn a_copied_state_directory_gets_a_new_identity() {
 }
 
 /// Method: two agents. One gets a signal, and the other must expect it back within five minutes. It
-/// may also be told to leave for good.
+/// may also be told to leave permanently.
 #[test]
 fn an_agent_is_away_after_a_signal() {
     for (signal, setting, event, back) in

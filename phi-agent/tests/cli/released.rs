@@ -141,7 +141,7 @@ fn a_host_that_has_left_says_so() {
     let mut bare = program(&[]);
     bare.env("PHI_SOCKET", "/nonexistent/phi.sock").env("STATE_DIRECTORY", dir.path());
     let why = String::from_utf8(bare.output().expect("it runs").stderr).expect("text");
-    assert!(why.contains("left the cluster for good"), "{why}");
+    assert!(why.contains("left the cluster permanently"), "{why}");
 }
 
 /// Starts an agent with the identity, the key and the settings of a release, and these state files.

@@ -41,7 +41,7 @@ fn the_next_steps_are_shown_without_an_agent() {
         assert!(bare.status.code() == Some(69) && why.contains("no agent"), "{why}");
         why
     };
-    for (back, expected) in [(None, "left the cluster for good at "), (Some("5m"), "see why")] {
+    for (back, expected) in [(None, "left the cluster permanently at "), (Some("5m"), "see why")] {
         let mut agent = Running::start("one", &[]);
         agent.logged(&["Listening"]);
         let socket = agent.socket();

@@ -96,7 +96,8 @@ fn next_steps() -> String {
     if let Some(at) = written(LEFT_FILE) {
         let at = day_and_time(at);
         return format!(
-            "\n\nThis host left the cluster for good{at}.\n  To bring it back:  systemctl start phi"
+            "\n\nThis host left the cluster permanently{at}.\n  \
+             To bring it back:  systemctl start phi"
         );
     }
     // Only root and the agent's user can see the state of the unit's agent.
