@@ -27,10 +27,25 @@ impl Status {
         self.review();
         let note = format!("Services: {}; see `phi services`", counts(all));
         self.notes.extend((!all.is_empty()).then_some(note));
+        // A healthy restart looks the same, so this holds back the verdict, but is no problem.
+        if let Some(names) = named(all, |service| awaits_first_news(service)) {
+            self.is_informed = false;
+            self.notes.push(format!("Not known until the next heartbeat or check: {names}"));
+        }
         self.notes.extend(in_maintenance(all));
         self.notes.extend(notes(all));
         self
     }
+}
+
+/// Returns whether the agent of a service has just started to watch it, and cannot tell yet whether
+/// it works. It may have died together with the last agent.
+fn awaits_first_news(service: &ServiceView) -> bool {
+    // A job or a program under `phi beat` reports its own start, so it is known to run.
+    let has_check = service.declared && !service.is_declared_job();
+    let is_unchecked = has_check && service.reason == ServiceReason::Starting;
+    let is_restored = service.reason == ServiceReason::AgentRestarted;
+    (is_unchecked || is_restored) && !service.maintenance
 }
 
 /// Returns how many services there are in each state. Planned work does not count as down.
@@ -130,6 +145,7 @@ pub(crate) fn advice(it: &ServiceView) -> String {
             "check the disk of {member}; the next heartbeat ends this. If the service is gone \
              permanently, run there: phi beat {name} --forget"
         ),
+        _ if awaits_first_news(it) => "wait for its next heartbeat or check".to_owned(),
         (_, true) => format!("see `phi status {host}`"),
         // Its host may have no agent, and `phi beat` cannot reach an embedded member.
         (ServiceReason::PortClosed, false) if it.embedded => format!(
@@ -255,6 +271,32 @@ mod tests {
     use serde_json::json;
 
     use super::*;
+    use crate::diagnosis::cluster;
+
+    #[tokio::test]
+    async fn a_service_without_news_since_a_restart_is_neither_well_nor_a_problem() {
+        let (members, mut own) = cluster(0).await;
+        own.standing_age_s = 600.0;
+        let unknown = |reason, mut fields: serde_json::Value| {
+            (fields["state"], fields["reason"]) = (json!("unknown"), json!(reason));
+            ServiceView::example(&fields)
+        };
+        for (service, is_awaited) in [
+            (unknown("agent-restarted", json!({})), true),
+            (unknown("starting", json!({"declared": true, "port": 1})), true),
+            (unknown("agent-restarted", json!({"maintenance": true})), false),
+            // A job has not run yet, a program is starting, and an agent is being upgraded.
+            (unknown("starting", json!({"declared": true})), false),
+            (unknown("starting", json!({"port": 1})), false),
+            (unknown("agent-absent", json!({})), false),
+        ] {
+            let view = ServicesView { services: vec![service], ..ServicesView::default() };
+            let status = Status::new(&members, &own, &[]).with_services(&view);
+            assert!(status.well, "{status:?}");
+            assert_eq!(status.summary().starts_with("All is well"), !is_awaited, "{view:?}");
+            assert_eq!(status.notes.concat().contains("or check: db1/pg"), is_awaited, "{view:?}");
+        }
+    }
 
     #[test]
     fn no_advice_is_a_plain_restart_or_the_restart_of_a_check() {
