@@ -89,6 +89,8 @@ fn problem(finding: &FindingView, beneath: Vec<Problem>, all: &MembersView) -> P
 fn what(finding: &FindingView) -> String {
     let may_be_repaired = finding.kind() == FindingKind::Flapping || finding.is_quiet();
     match finding.ends_in_s.filter(|_| may_be_repaired) {
+        // The agent ends findings only about once a second, so the time can run out before that.
+        Some(..1.0) => format!("{}; this is about to end unless it recurs", finding.what),
         Some(left) => format!("{}; this ends in {} unless it recurs", finding.what, coarse(left)),
         None => finding.what.clone(),
     }

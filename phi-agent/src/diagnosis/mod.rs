@@ -18,6 +18,8 @@ mod setup;
 mod size;
 mod split;
 mod status;
+#[cfg(test)]
+mod tests;
 mod versions;
 pub(crate) mod words;
 
@@ -27,4 +29,4 @@ pub(crate) use problem::Problem;
 pub(crate) use seeds::old_seed;
 #[cfg(test)]
 pub(crate) use size::tests::cluster;
-pub(crate) use status::Status;
+pub(crate) use status::{Status, has_just_stalled};

@@ -28,7 +28,7 @@ pub(crate) struct Status {
     /// How many members there are in each state, and who says so.
     #[serde(skip)]
     counts: String,
-    /// Whether the view of this host is current, and it has had time to hear of problems.
+    /// Whether the view of this host is current, and there has been time to hear of problems.
     #[serde(skip)]
     pub(crate) is_informed: bool,
     /// How to connect other hosts, if this agent has none to look for.
@@ -105,7 +105,7 @@ fn is_current(members: &MembersView, own: &SelfView) -> bool {
 }
 
 /// Returns whether the agent has yet to read what the others said while it did not run.
-fn has_just_stalled(members: &MembersView) -> bool {
+pub(crate) fn has_just_stalled(members: &MembersView) -> bool {
     members.stale.as_deref() == Some(Stale::Stalled.as_str())
 }
 

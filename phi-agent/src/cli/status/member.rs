@@ -24,6 +24,9 @@ use crate::views::terms::EventKind;
 /// The most events that are shown.
 const EVENTS_MAX: usize = 8;
 
+/// The cause may be the network, a key or a seed. Only the whole diagnosis can tell.
+const CUT_OFF_ADVICE: &str = "run `phi`: it says how to connect this host";
+
 /// What `phi status NAME --json` prints.
 #[derive(Clone, Debug, Serialize)]
 struct MemberStatusView {
@@ -142,6 +145,8 @@ fn text(
     // An agent that has met no other may not know its address.
     let at = Some(member.addr).filter(|addr| !addr.ip().is_unspecified()).map(address);
     let head = format!("{}   {}   {labels}", report.headline, at.unwrap_or_default());
+    // The advice about the member rests on old knowledge, so that about this host comes first.
+    let own_advice = cut_off.is_some().then(|| CUT_OFF_ADVICE.to_owned());
     let mut lines = vec![cut_off.unwrap_or_default() + head.trim_end(), String::new()];
     for (word, about) in [
         ("Why", report.why),
@@ -152,7 +157,7 @@ fn text(
         ("Wait", report.wait.into_iter().collect()),
         ("Had", report.warnings.into_iter().collect()),
         ("Then", then(member, events, all)),
-        ("Do", report.advice),
+        ("Do", own_advice.into_iter().chain(report.advice).collect()),
         ("Also", report.namesakes),
         ("Note", words::just_connected(all).map(str::to_owned).into_iter().collect()),
         ("Note", without_requests(services)),
@@ -197,4 +202,26 @@ fn then(member: &MemberView, events: &[EventView], all: &MembersView) -> Vec<Str
     let name = argument(member);
     let more = (skipped > 0).then(|| format!("{skipped} earlier events: phi events {name}"));
     more.into_iter().chain(lines.into_iter().map(|(_, line)| line)).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::diagnosis::cluster;
+    use crate::views::findings::FindingsView;
+
+    #[tokio::test]
+    async fn a_member_that_was_up_gets_advice_only_while_this_host_is_cut_off() {
+        let (mut all, own) = cluster(1).await;
+        let findings = FindingsView::default();
+        for (standing, has_advice) in [("connected", false), ("cut-off", true), ("not-heard", true)]
+        {
+            standing.clone_into(&mut all.standing);
+            for member in &all.members {
+                let report = MemberReport::new(member, &all, &own, Bearing::new(&findings, &all));
+                let text = text(member, &[], &[], &all, report);
+                assert_eq!(text.contains("\nDo "), has_advice, "{text}");
+            }
+        }
+    }
 }
