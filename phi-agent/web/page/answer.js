@@ -1,6 +1,6 @@
 // The top of the page: all is well, or what is wrong, since when, and what to do.
 
-import { adviceFor } from "./demo.js";
+import { problemAdvice, usableNote } from "./demo.js";
 import { h, symbol } from "./dom.js";
 import { link } from "./route.js";
 
@@ -30,7 +30,7 @@ export const facts = (rows) =>
 
 /** @type {(finding: Finding, demo?: Process[]) => View} */
 function finding({ subject, title, since, victims, problem }, demo) {
-  const { name, id, service, what, advice, finding } = problem;
+  const { name, id, what, finding } = problem;
   const group = finding?.label ?? "";
   /** @type {Route} */
   const to = name
@@ -44,7 +44,7 @@ function finding({ subject, title, since, victims, problem }, demo) {
     facts([
       ["Why", [what]],
       ["Down", victims],
-      ["Do", adviceFor([advice], service ? `${name}/${service}` : name, demo)],
+      ["Do", problemAdvice(problem, demo)],
     ]),
   );
 }
@@ -85,13 +85,13 @@ export function answerView({ answer, demo }, isGone, isBrief) {
   const props = { id: "answer", class: `card ${tone}` };
   if (isBrief) return h("section", props, title);
   const open = wide.matches ? OPEN_WIDE_MAX : OPEN_MAX;
-  const notes = answer.notes.map((note) => h("p", {}, prose(note)));
+  const notes = answer.notes.map((note) => h("p", {}, prose(usableNote(note, demo))));
   const problems = answer.problems.map((it) => finding(it, demo));
   return h(
     "section",
     props,
     title,
-    answer.setup && h("pre", {}, answer.setup),
+    !demo && answer.setup && h("pre", {}, answer.setup),
     fold(problems, open, answer.problem_count, "problem"),
     fold(notes, open, notes.length, "note"),
   );

@@ -1,4 +1,4 @@
-// The buttons of `phi demo --web`.
+// The buttons of `phi demo --web`, and the advice that leads to them.
 
 import { h } from "./dom.js";
 
@@ -52,13 +52,53 @@ export function withoutAgent([agent]) {
   return `${what}, which you have ${agent.state}: ${repair(agent)}.`;
 }
 
+/** With all processes running, only the traces of an earlier fault are left. */
+const WAIT = "wait: this ends by itself";
+/** The problems that come from missing other agents, whichever those are. */
+const OF_ANY_AGENT = ["cut-off", "not-heard", "no-majority", "not-met", "seed", "lost"];
+
+/** @type {(processes: Process[]) => Process[]} */
+const broken = (processes) => processes.filter(({ state }) => state !== "running");
+
 /**
- * Returns what to do about an agent, a service, or without a name the cluster. The usual advice is
- * for hosts with units and logs. The demo has only its buttons.
- * @type {(usual: string[], name: string | null, processes?: Process[]) => string[]}
+ * Returns whether `path` is `outer`, or a service of it.
+ * @type {(path: string, outer: string) => boolean}
  */
-export function adviceFor(usual, name, processes) {
+const isWithin = (path, outer) => `${path}/`.startsWith(`${outer}/`);
+
+/**
+ * Returns what to do about a problem. The usual advice is for hosts with units and logs. The demo
+ * has only its buttons.
+ * @type {(problem: Finding["problem"], processes?: Process[]) => string[]}
+ */
+export function problemAdvice({ problem: kind, name, service, advice }, processes) {
+  if (!processes) return [advice];
+  const subject = service ? `${name}/${service}` : name;
+  /** @type {(process: Process) => boolean} */
+  const isCause = ({ name: path }) => {
+    if (OF_ANY_AGENT.includes(kind)) return !path.includes("/");
+    // A service needs its agent too.
+    return !!subject && isWithin(subject, path);
+  };
+  const repairs = broken(processes).filter(isCause).map(repair);
+  return repairs.length ? repairs : [WAIT];
+}
+
+/**
+ * Returns what to do about an agent and its services. A healthy one has no `usual` advice.
+ * @type {(usual: string[], name: string, processes?: Process[]) => string[]}
+ */
+export function memberAdvice(usual, name, processes) {
   if (!processes) return usual;
-  const broken = processes.filter((process) => process.state !== "running");
-  return broken.filter((process) => !name || `${process.name}/`.startsWith(`${name}/`)).map(repair);
+  const own = broken(processes).filter((process) => isWithin(process.name, name));
+  return own.length || !usual.length ? own.map(repair) : [WAIT];
+}
+
+/**
+ * Ends a note before its first clause that names a command or a setting. The demo has neither.
+ * @type {(note: string, processes?: Process[]) => string}
+ */
+export function usableNote(note, processes) {
+  if (!processes) return note;
+  return note.replace(/[.;] [^.;]*(`|\bphi |systemctl ).*/, "");
 }

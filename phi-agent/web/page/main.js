@@ -45,6 +45,7 @@ function whyOld() {
   if (isLost) return { title: "NO CONNECTION", text: LOST };
   if (outage) return { title: "NO AGENT", text: demo ? withoutAgent(demo) : outage };
   if (state?.answer.cut_off) return { title: "CUT OFF" };
+  if (state?.answer.is_catching_up) return { title: "CATCHING UP" };
 }
 
 /**

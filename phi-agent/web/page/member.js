@@ -2,7 +2,7 @@
 
 import { facts } from "./answer.js";
 import { chart } from "./chart.js";
-import { adviceFor } from "./demo.js";
+import { memberAdvice } from "./demo.js";
 import { h, symbol } from "./dom.js";
 import { labelsOf, toneOf } from "./tiles.js";
 import { entryList } from "./timeline.js";
@@ -177,7 +177,7 @@ export function memberView(state, tile, detail, isGone) {
         ["Seen", [isGone ? null : report.seen]],
         ["Wait", [report.wait]],
         ["Had", [report.warnings]],
-        ["Do", adviceFor(report.advice, tile.name, state.demo)],
+        ["Do", memberAdvice(report.advice, tile.name, state.demo)],
         ["Also", report.namesakes],
       ]),
     ),

@@ -1,5 +1,6 @@
 // Each service with its instances. Troubled services and instances come first.
 
+import { usableNote } from "./demo.js";
 import { h, symbol } from "./dom.js";
 import { link, matches, searchField } from "./route.js";
 import { byName, RANK } from "./tiles.js";
@@ -35,7 +36,7 @@ function serviceView(name, all, found) {
 }
 
 /** @type {(state: State, route: Route) => View} */
-export function servicesView({ tiles, answer: { services_doubt: doubt } }, route) {
+export function servicesView({ tiles, demo, answer: { services_doubt: doubt } }, route) {
   const instances = tiles
     .toSorted((a, b) => byName(a.name, b.name))
     .flatMap((host) => host.services.map((it) => ({ ...it, host })))
@@ -50,7 +51,7 @@ export function servicesView({ tiles, answer: { services_doubt: doubt } }, route
     });
   const none = instances.length
     ? "No service matches."
-    : "No services. To report one: phi beat NAME -- PROGRAM";
+    : usableNote("No services. To report one: phi beat NAME -- PROGRAM", demo);
   return h(
     "section",
     { id: "by-service" },

@@ -27,6 +27,7 @@ interface Answer {
   cluster: string;
   summary: string;
   is_informed: boolean;
+  is_catching_up: boolean;
   setup: string | null;
   notes: string[];
   cut_off: string | null;
@@ -43,6 +44,7 @@ interface Finding {
   since: string | null;
   victims: string[];
   problem: {
+    problem: string;
     name: string | null;
     id: string | null;
     service?: string;

@@ -92,6 +92,19 @@ export async function painted([selector, count]) {
 export const shows = (page, selector, hasText) =>
   page.locator(selector, { hasText }).first().waitFor();
 
+/** Collects the texts of all elements that ever match from now on. Returns their getter. */
+export async function collect(page, selector) {
+  const texts = await page.evaluateHandle((selector) => {
+    const texts = new Set();
+    const add = () =>
+      document.querySelectorAll(selector).forEach((it) => texts.add(it.textContent));
+    const all = { subtree: true, childList: true, characterData: true, attributes: true };
+    new MutationObserver(add).observe(document.body, all);
+    return texts;
+  }, selector);
+  return () => texts.evaluate((texts) => [...texts]);
+}
+
 /** Checks the view with axe, at two widths and in both themes. `SHOTS` asks for pictures. */
 export async function audit(page, name) {
   const { SHOTS } = process.env;

@@ -7,10 +7,12 @@ import { get, request } from "node:http";
 import { userInfo } from "node:os";
 import { text } from "node:stream/consumers";
 import { test } from "node:test";
+import openapi from "../../openapi/phi.json" with { type: "json" };
 import {
   agent,
   ask,
   audit,
+  collect,
   dir,
   eventually,
   firstLine,
@@ -324,18 +326,14 @@ test("an agent that resumes gives no verdict until it has caught up", async (t) 
   await eventually(() => assert.match(ask("members", "--socket", a2.socket), /frozen-a1.*DOWN/));
   victim.kill("SIGKILL");
   await eventually(() => assert.match(ask("members", "--socket", a2.socket), /frozen-a3.*DOWN/));
-  await page.evaluate(() => {
-    const answer = document.querySelector("#answer");
-    window.answers = [];
-    const record = () => window.answers.push(`${answer.className}: ${answer.textContent}`);
-    const all = { subtree: true, childList: true, characterData: true, attributes: true };
-    new MutationObserver(record).observe(answer, all);
-  });
+  await page.click("nav >> text=Links");
+  const verdicts = await collect(page, "#answer.good");
+  const ticks = await collect(page, "#data:not(.old) #links tbody tr:has(td.good) th");
   a1.kill("SIGCONT");
   await shows(page, "#answer.bad h1", "4 up, 1 down");
-  const answers = await page.evaluate(() => window.answers);
-  const isVerdict = (answer) => /^card good|^card \w+: All is well/.test(answer);
-  assert.deepEqual(answers.filter(isVerdict), []);
+  await shows(page, "#data:not(.old) #links td.bad", "no contact");
+  assert.deepEqual(await verdicts(), []);
+  assert.ok(!(await ticks()).includes("frozen-a3"));
   await agent(t, "frozen-a3", victim.addr);
   await shows(page, "#answer.good", "All is well: 5 up");
   assert.deepEqual(errors, []);
@@ -346,10 +344,16 @@ test("the page says that its agent is catching up", async (t) => {
   const { socket, setStale } = await mock(t);
   const { page, errors } = await open(t, await firstLine(start(t, "web", "--socket", socket)));
   await shows(page, "#answer.good h1", "All is well: 1000 up");
+  await page.click("nav >> text=Links");
+  const ticks = page.locator("#data:not(.old) #links td.good");
+  await ticks.first().waitFor();
   setStale("stalled");
   await shows(page, "#answer.idle", /^1000 up.*is catching up/);
+  assert.equal(await ticks.count(), 0);
+  await shows(page, "#old", "CATCHING UP");
   if (process.env.SHOTS) await audit(page, "catching-up");
   setStale(null);
+  await ticks.first().waitFor();
   await shows(page, "#answer.good h1", "All is well: 1000 up");
   assert.deepEqual(errors, []);
 });
@@ -678,6 +682,99 @@ test("the buttons of the demo work", async (t) => {
   demo.kill("SIGINT");
   assert.deepEqual(await demo.ended, [0, null]);
   await shows(page, "#old", "NO CONNECTION");
+});
+
+/** Starts the demo, and opens its page. */
+async function openDemo(t) {
+  const demo = start(t, "demo", "--web");
+  const { page, errors } = await open(t, await firstLine(demo));
+  /** Presses a button for each of these agents, and waits for the effect. */
+  async function press(action, ...numbers) {
+    const undo = { Kill: "Restart", Restart: "Kill", Pause: "Resume", Resume: "Pause" }[action];
+    for (const number of numbers) {
+      const button = (verb) =>
+        page.getByRole("button", { name: `${verb} agent-${number}`, exact: true });
+      await button(action).click();
+      await button(undo).waitFor();
+    }
+  }
+  await shows(page, "#answer.good", /5 up.*Services: 1 up/);
+  return { page, errors, press };
+}
+
+test("no tab of the demo advises what its user cannot do", async (t) => {
+  const { page, errors, press } = await openDemo(t);
+  async function checkTabs() {
+    for (const tab of ["Services", "Links", "Timeline", "Outages", "Members"]) {
+      await page.click(`header nav >> text=${tab}`);
+      await shows(page, "header [aria-current=page]", tab);
+      assert.doesNotMatch(await page.textContent("main"), /systemctl|ssh |ping |phi [a-z]/, tab);
+    }
+  }
+  await page.click("nav >> text=Outages");
+  await shows(page, "#outages summary", "/web");
+  await checkTabs();
+  for (const [fault, repair] of [
+    ["Pause", "Resume"],
+    ["Kill", "Restart"],
+  ]) {
+    await press(fault, 1);
+    await shows(page, "#old", "NO AGENT");
+    await checkTabs();
+    await press(repair, 1);
+    await shows(page, "header", "live");
+  }
+  await press("Pause", 2, 3, 4, 5);
+  await shows(page, "#answer article", /agent-1 CUT OFF.*Dopress Resume next to agent-2/);
+  await checkTabs();
+  await audit(page, "demo-cut-off");
+  assert.deepEqual(errors, []);
+});
+
+test("each kind of problem has advice in the demo, even if that is to wait", async (t) => {
+  const { page } = await openDemo(t);
+  const { schemas } = openapi.components;
+  const advice = (problem, killed) =>
+    page.evaluate(
+      async ([problem, killed]) => {
+        const { problemAdvice } = await import("./demo.js");
+        const processes = killed.map((name) => ({ name, state: "killed" }));
+        return problemAdvice({ ...problem, advice: "ssh" }, processes).join("; ");
+      },
+      [problem, killed],
+    );
+  for (const problem of schemas.StatusProblem.properties.problem.enum) {
+    for (const name of [null, "agent-4"]) {
+      assert.match(await advice({ problem, name }, []), /^wait/, problem);
+    }
+    assert.match(await advice({ problem, name: "agent-4" }, ["agent-4"]), /^press/, problem);
+  }
+  assert.match(await advice({ problem: "stalling", name: "agent-4" }, ["agent-2"]), /^wait/);
+  const service = { problem: "service-down", name: "agent-3", service: "web" };
+  assert.match(await advice(service, ["agent-3", "agent-3/web"]), /agent-3, .*agent-3\/web/);
+});
+
+test("all is not well while restarted agents wait for a dead service", async (t) => {
+  const { page, errors, press } = await openDemo(t);
+  // The service is healthy, so the restart of its agent is no problem of the service.
+  const alarms = await collect(page, "#answer article h2");
+  await press("Kill", 3);
+  await shows(page, "#answer.bad", "agent-3 DOWN");
+  await press("Restart", 3);
+  await shows(page, "#answer.good", /5 up.*Services: 1 up/);
+  assert.doesNotMatch((await alarms()).join(), /SERVICE/);
+
+  await press("Kill", 3, "3/web", 1, 2, 4, 5);
+  await shows(page, "#old", "NO AGENT");
+  const verdicts = await collect(page, "#answer.good");
+  await press("Restart", 1, 2, 4, 5, 3);
+  await shows(page, "#answer.idle", "Not known until the next heartbeat or check: agent-3/web");
+  if (process.env.SHOTS) await audit(page, "demo-restarted");
+  await shows(page, "#answer article", /SERVICE DOWN.*press Restart next to agent-3\/web/);
+  assert.deepEqual(await verdicts(), []);
+  await press("Restart", "3/web");
+  await shows(page, "#answer.good", "Services: 1 up");
+  assert.deepEqual(errors, []);
 });
 
 test("a dead rack and a broken link stand out among 1,000 members", async (t) => {

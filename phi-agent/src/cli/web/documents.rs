@@ -15,7 +15,7 @@ use crate::api::past::PastView;
 use crate::api::value::MonoNs;
 use crate::api::view::{MemberView, MembersView};
 use crate::diagnosis::services::{IN_MAINTENANCE, incomplete, last_success, maintenance_end};
-use crate::diagnosis::{Bearing, MemberReport, Problem, Status, is_about, words};
+use crate::diagnosis::{Bearing, MemberReport, Problem, Status, has_just_stalled, is_about, words};
 use crate::views::findings::{FindingEventView, FindingsView, LinksView};
 use crate::views::services::{ServiceEventView, ServiceView, ServicesView};
 use crate::views::terms::EventKind;
@@ -30,7 +30,7 @@ pub(super) struct Snapshot {
     pub(super) members: MembersView,
     pub(super) own: SelfView,
     pub(super) past: Arc<PastView>,
-    /// This answer can be some seconds older, if no service has changed.
+    /// This answer can be some seconds older, if no service or member has changed.
     pub(super) services: Arc<ServicesView>,
     pub(super) findings: FindingsView,
     /// With the time of this answer, which is asked for less often.
@@ -45,6 +45,8 @@ struct Answer<'a> {
     summary: &'a str,
     /// Whether the lack of problems means that all is well.
     is_informed: bool,
+    /// Whether the agent has stalled, and still shows what it knew before.
+    is_catching_up: bool,
     setup: Option<&'a str>,
     notes: &'a [String],
     cut_off: Option<String>,
@@ -149,6 +151,7 @@ impl Snapshot {
             cluster: &self.own.cluster,
             summary: &status.summary(),
             is_informed: status.is_informed,
+            is_catching_up: has_just_stalled(&self.members),
             setup: status.setup.as_deref(),
             notes: &status.notes,
             cut_off: words::warning(&self.members),

@@ -19,7 +19,6 @@ use crate::api::past::PastView;
 use crate::api::value::MonoNs;
 use crate::views::findings::LinksView;
 use crate::views::services::ServicesView;
-use crate::views::view::MembersView;
 
 /// The time between snapshots grows with their size: 1 ms per member, within these bounds.
 const TICK_MIN: Duration = Duration::from_millis(250);
@@ -94,8 +93,8 @@ pub(super) struct Cache {
     past: Arc<PastView>,
     services: Option<Arc<ServicesView>>,
     links: (MonoNs, Arc<LinksView>),
-    /// The number of members that were present for those links.
-    present: usize,
+    /// The number of the last member event before those services and links.
+    seq: u64,
 }
 
 async fn refresh(client: &ApiClient, model: &watch::Sender<Model>, has_service_news: bool) {
@@ -106,7 +105,7 @@ async fn refresh(client: &ApiClient, model: &watch::Sender<Model>, has_service_n
         model.borrow().current().map(|Snapshot { members, own, past, services, links, .. }| {
             Cache {
                 links: links.clone(),
-                present: present(members),
+                seq: members.seq,
                 run: (own.id.clone(), own.incarnation),
                 past: Arc::clone(past),
                 services: (!has_service_news).then(|| Arc::clone(services)),
@@ -144,26 +143,22 @@ pub(super) async fn snapshot(
     // The numbers of events start again with each run of the agent.
     let known = known.filter(|it| it.run.0 == own.id && it.run.1 == own.incarnation);
     let is_new = |(at, _): &(MonoNs, _)| members.as_of_ns.0 < at.0 + LINKS_SPACING;
-    // The links of a host that is lost must not keep their ticks.
-    let with_same_hosts = known.as_ref().filter(|known| known.present == present(&members));
-    let links = match with_same_hosts.map(|known| known.links.clone()).filter(is_new) {
+    // A member that comes or goes changes its links and its services too.
+    let with_same_members = known.as_ref().filter(|known| known.seq == members.seq);
+    let services = with_same_members.and_then(|known| known.services.clone());
+    let links = match with_same_members.map(|known| known.links.clone()).filter(is_new) {
         Some(links) => links,
         None => (members.as_of_ns, Arc::new(client.links().await?)),
     };
-    let (past, services) = known.map(|it| (it.past, it.services)).unzip();
-    let past = match past.filter(|past| past.seq == own.seq) {
+    let past = match known.map(|known| known.past).filter(|past| past.seq == own.seq) {
         Some(past) => past,
         None => Arc::new(client.history(None).await?),
     };
-    let services = match services.flatten() {
+    let services = match services {
         Some(services) => services,
         None => Arc::new(client.services(true).await?.with_namesakes(&members)),
     };
     Ok(Snapshot { members, own, past, services, findings: client.findings(true).await?, links })
-}
-
-fn present(view: &MembersView) -> usize {
-    view.members.iter().filter(|member| member.state.is_present()).count()
 }
 
 /// Asks the observers of member `id` in the background, unless that was just done.
