@@ -7,8 +7,10 @@ use std::process::Output;
 use std::time::Duration;
 
 use nix::sys::signal::Signal;
+use phi_agent::api::client::ApiClient;
+use phi_agent::api::view::MemberView;
 use phi_node::internal::driver::{Agent, Control, Options};
-use phi_node::internal::proto::Liveness;
+use phi_node::internal::proto::{Detection, Liveness};
 use phi_node::internal::wire::Labels;
 use serde_json::{Value, json};
 use tokio::process::Command;
@@ -19,6 +21,10 @@ use crate::launcher::{self, Running};
 
 const ZONE: &str = "b\"} <i>";
 
+/// The agents that stay up wait so many intervals of a silent member: 3 s for one in [`ZONE`], and
+/// a minute for each other. So a busy machine does not make them accuse each other.
+const TOLERATED_INTERVALS: u32 = 60;
+
 async fn phi(socket: &Path, words: &[&str]) -> std::io::Result<Output> {
     Command::from(launcher::program(&[])).args(words).arg("--socket").arg(socket).output().await
 }
@@ -27,9 +33,61 @@ async fn phi(socket: &Path, words: &[&str]) -> std::io::Result<Output> {
 fn process(name: &str, seed: SocketAddr) -> Running {
     let dir = tempfile::tempdir().unwrap();
     let mut command = launcher::agent(name, dir.path());
-    command.args(["--cluster=test", "--interval=100ms", "--host-check=false"]);
+    command.args([
+        "--cluster=test",
+        "--interval=50ms",
+        "--tolerate-pause=10m",
+        "--host-check=false",
+    ]);
     command.args([format!("--seed={seed}"), format!("--label=zone={ZONE}")]);
     Running::of(&mut command, dir)
+}
+
+/// Starts an agent in the zone that stays up.
+fn survivor(name: &str, seed: Option<SocketAddr>) -> Agent {
+    let labels = Labels::new([("zone".parse().unwrap(), "a".to_owned())].into()).unwrap();
+    let detection = Detection::default().with_tolerated_intervals(TOLERATED_INTERVALS);
+    let (interval, usual) = (Duration::from_secs(1), options(name, seed));
+    Agent::start(Options { labels, detection, interval, host_check: false, ..usual }).unwrap()
+}
+
+/// Returns the first answer of `attempt`.
+async fn first<T>(attempt: impl AsyncFn() -> Option<T>) -> T {
+    let attempts = async {
+        loop {
+            if let Some(answer) = attempt().await {
+                return answer;
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::time::timeout(LIMIT, attempts).await.unwrap()
+}
+
+/// Returns an answer to `question` from a time in which exactly the `lost` members were not up. A
+/// busy machine can stop the other members of [`ZONE`] too, at any moment.
+async fn while_lost<T>(socket: &Path, lost: &[&str], question: impl AsyncFn() -> T) -> T {
+    let client = ApiClient::new(socket.to_owned());
+    first(async || {
+        let before = client.members().await.unwrap();
+        let is_expected = |member: &MemberView| {
+            let is_up = member.state == Liveness::Up;
+            is_up != lost.contains(&member.name.as_str()) && !member.labels.is_empty()
+        };
+        if !before.members.iter().all(is_expected) {
+            return None;
+        }
+        let answer = question().await;
+        (client.members().await.unwrap().seq == before.seq).then_some(answer)
+    })
+    .await
+}
+
+/// Returns the problems, except those that a busy machine has in truth.
+fn faults(status: &Value) -> Vec<&Value> {
+    let is_load =
+        |problem: &Value| matches!(problem["problem"].as_str(), Some("stalling" | "slow"));
+    status["problems"].as_array().unwrap().iter().filter(|problem| !is_load(problem)).collect()
 }
 
 /// Method: both hosts of one zone fall silent. The host check is off, because on loopback each
@@ -38,11 +96,7 @@ fn process(name: &str, seed: SocketAddr) -> Running {
 async fn a_lost_zone_is_one_problem() {
     let (dir, mut agents) = (tempfile::tempdir().unwrap(), Vec::<Agent>::new());
     for name in ["a1", "a2", "a3"] {
-        let labels = Labels::new([("zone".parse().unwrap(), "a".to_owned())].into()).unwrap();
-        let seed = agents.first().map(|it| it.handle().local_addr());
-        agents.push(
-            Agent::start(Options { labels, host_check: false, ..options(name, seed) }).unwrap(),
-        );
+        agents.push(survivor(name, agents.first().map(|it| it.handle().local_addr())));
     }
     let zone = ["b1", "b2"].map(|name| process(name, agents[0].handle().local_addr()));
     for agent in &agents {
@@ -50,7 +104,7 @@ async fn a_lost_zone_is_one_problem() {
     }
     let (socket, _stop) = serve(&agents[0], dir.path());
     let get = async |target| ask(&socket, "GET", target, 1).await.remove(0);
-    let links = get("/v1/links").await;
+    let links = while_lost(&socket, &[], async || get("/v1/links").await).await;
     check("Links", &links);
     assert_eq!(
         links["matrices"][0]["groups"][1],
@@ -67,17 +121,16 @@ async fn a_lost_zone_is_one_problem() {
     };
     let both = async { tokio::join!(ask(&socket, "GET", "/v1/finding-events", 1), lose) };
     check("FindingSnapshot", &both.await.0[0]);
-    let named = async {
-        while get("/v1/findings").await["findings"] == json!([]) {
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
+    let loss = async || {
+        let findings = get("/v1/findings").await;
+        findings["findings"].as_array()?.iter().find(|it| it["kind"] == "lost").cloned()
     };
-    tokio::time::timeout(LIMIT, named).await.unwrap();
+    first(loss).await;
     check("Findings", &get("/v1/findings?history=true").await);
 
     let status = get("/v1/status").await;
     check("Status", &status);
-    let [problem] = &status["problems"].as_array().unwrap()[..] else { panic!("{status}") };
+    let [problem] = faults(&status)[..] else { panic!("{status}") };
     assert_eq!(
         (&problem["problem"], &problem["beneath"][1]["name"]),
         (&json!("lost"), &json!("b2"))
@@ -95,20 +148,26 @@ async fn a_lost_zone_is_one_problem() {
     assert_eq!(by_zone["groups"][1]["unheard"], 2);
     assert_eq!(by_zone["cells"].as_array().unwrap().len(), 1, "{by_zone}");
 
-    for (agent, name, is_lost) in [(&zone[0], "b1", true), (&zone[1], "b2", false)] {
+    for (agent, name, lost) in [(&zone[0], "b1", &["b2"][..]), (&zone[1], "b2", &[])] {
         launcher::send(&agent.child, Signal::SIGCONT);
-        until(&Control::of(&agents[0]), name, Liveness::Up).await;
-        let text = String::from_utf8(phi(&socket, &["status"]).await.unwrap().stdout).unwrap();
-        assert_eq!([text.contains("IS LOST"), text.contains("was lost")], [is_lost, !is_lost]);
-        let text = String::from_utf8(phi(&socket, &["status", name]).await.unwrap().stdout);
-        assert!(!text.unwrap().contains("IS LOST"));
+        let text_of = async |words: &[&str]| {
+            let output = while_lost(&socket, lost, async || phi(&socket, words).await).await;
+            String::from_utf8(output.unwrap().stdout).unwrap()
+        };
+        let text = text_of(&["status"]).await;
+        let said = [text.contains("IS LOST"), text.contains("was lost")];
+        assert_eq!(said, [!lost.is_empty(), lost.is_empty()], "{text}");
+        assert!(!text_of(&["status", name]).await.contains("IS LOST"));
     }
-    let is_well = async {
-        // A member that has just woken may not be heard on each link yet.
-        while !phi(&socket, &["status"]).await.unwrap().status.success() {}
-    };
-    tokio::time::timeout(LIMIT, is_well).await.unwrap();
-    assert_eq!(get("/v1/findings").await["findings"][0]["over"], false);
+    // A member that has just woken may not be heard on each link yet.
+    first(async || {
+        let output = phi(&socket, &["status", "--json"]).await.unwrap();
+        let status: Value = serde_json::from_slice(&output.stdout).unwrap();
+        assert_eq!(output.status.success(), status["problems"] == json!([]), "{status}");
+        faults(&status).is_empty().then_some(())
+    })
+    .await;
+    assert_eq!(loss().await.unwrap()["over"], false);
 }
 
 async fn check_events_and_metrics(socket: PathBuf) {
@@ -128,7 +187,7 @@ async fn check_events_and_metrics(socket: PathBuf) {
         let text = String::from_utf8(phi(&socket, words).await.unwrap().stdout).unwrap();
         assert!(!text.is_empty() && !text.contains("IS LOST"), "{words:?}: {text}");
     }
-    let metrics = phi_agent::api::client::ApiClient::new(socket.clone()).metrics().await.unwrap();
+    let metrics = ApiClient::new(socket.clone()).metrics().await.unwrap();
     assert!(metrics.contains(r#"phi_finding{kind="lost",subject="zone=b\"} <i>"} 1"#), "{metrics}");
     let count = |name| {
         let line = metrics.lines().find(|it| it.starts_with(&format!("{name}{{member=\"a2\"")));

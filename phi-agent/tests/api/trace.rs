@@ -2,14 +2,18 @@
 #![expect(clippy::expect_used, reason = "the values in these tests are legal")]
 
 use std::assert_matches;
+use std::net::SocketAddr;
+use std::time::Duration;
 
 use phi_agent::api::arrivals::ArrivalView;
 use phi_agent::api::ask_error::AskError;
 use phi_agent::api::client::ApiClient;
-use phi_node::internal::driver::{Agent, Control};
+use phi_agent::api::view::MemberView;
+use phi_node::internal::driver::{Agent, Control, Options};
+use phi_node::internal::proto::Detection;
 use tokio::process::Command;
 
-use super::agents::{LIMIT, serve, start, until_up};
+use super::agents::{LIMIT, options, serve, start, until_up};
 use crate::launcher;
 
 /// Method: start two agents, and record one at the other with the program. Then read the file.
@@ -46,18 +50,24 @@ async fn the_program_writes_a_trace() {
     assert_eq!(std::fs::read_to_string(&out).expect("it exists"), text);
 }
 
-/// Returns the error for the arrivals of a member that the agent does not watch.
-///
-/// This may need several attempts, because the observers of a member change while others join.
-async fn refusal(client: &ApiClient) -> AskError {
+/// Starts an agent that accuses no member during the test. The observers of a member change with
+/// each verdict, and a busy machine can keep any agent from running for seconds.
+fn start_patient(name: &str, seed: Option<SocketAddr>) -> Agent {
+    let detection = Detection::default().with_tolerated_pause(10 * LIMIT);
+    Agent::start(Options { detection, ..options(name, seed) }).expect("it starts")
+}
+
+/// Returns the members once the agent watches exactly its own observers. It knows those as soon as
+/// it knows all members, but begins to watch each one only after a handshake.
+async fn settled_members(client: &ApiClient) -> Vec<MemberView> {
     loop {
+        let refused = client.arrivals("a0").await.expect_err("it does not hear itself");
+        let AskError::Refused { members: observers, .. } = refused else { panic!("{refused}") };
         let members = client.members().await.expect("an answer").members;
-        if let Some(unwatched) = members.iter().find(|member| !member.observed)
-            && let Err(error) = client.arrivals(unwatched.name.as_str()).await
-        {
-            return error;
+        if members.iter().all(|it| it.observed == observers.contains(&it.name.to_string())) {
+            return members;
         }
-        tokio::task::yield_now().await;
+        tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
 
@@ -67,22 +77,25 @@ async fn refusal(client: &ApiClient) -> AskError {
 async fn only_observers_can_record_a_member() {
     const AGENTS: usize = 9;
     let dir = tempfile::tempdir().expect("a directory");
-    let first = start("a0", None);
+    let first = start_patient("a0", None);
     let seed = first.handle().local_addr();
     let _others: Vec<Agent> =
-        (1..AGENTS).map(|number| start(&format!("a{number}"), Some(seed))).collect();
+        (1..AGENTS).map(|number| start_patient(&format!("a{number}"), Some(seed))).collect();
     until_up(&Control::of(&first), AGENTS - 1).await;
     let (socket, _stop) = serve(&first, dir.path());
     let client = ApiClient::new(socket);
-    let refused = tokio::time::timeout(LIMIT, refusal(&client)).await.expect("in time");
-    let text = refused.to_string();
-    assert!(text.contains("ask an observer: a"), "{text}");
-    let AskError::Refused { status: 409, members, .. } = refused else { panic!("{refused}") };
-    assert!(members.len() >= 2, "{members:?}");
+    let members = tokio::time::timeout(LIMIT, settled_members(&client)).await.expect("in time");
+    let unwatched = members.iter().find(|it| !it.observed && !it.is_self).expect("some are not");
+    for name in ["a0", unwatched.name.as_str()] {
+        let refused = client.arrivals(name).await.expect_err("it is not watched");
+        let text = refused.to_string();
+        assert!(text.contains("ask an observer: a"), "{text}");
+        let AskError::Refused { status: 409, members, .. } = refused else { panic!("{refused}") };
+        assert!(members.len() >= 2, "{members:?}");
+    }
     let unknown = client.arrivals("unknown").await.expect_err("unknown");
     assert_matches!(unknown, AskError::Refused { status: 404, .. }, "{unknown}");
 
-    let members = client.members().await.expect("an answer").members;
     let watched = members.iter().find(|member| member.observed).expect("some are");
     let mut arrivals = client.arrivals(watched.name.as_str()).await.expect("it is watched");
     let line = arrivals.next().await.expect("a line").expect("not the end");
