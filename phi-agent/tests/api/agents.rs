@@ -6,6 +6,7 @@ use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
+use phi_agent::api::ask_error::AskError;
 use phi_agent::api::listener::ApiListener;
 use phi_agent::api::server;
 use phi_node::internal::driver::{Agent, Control, Options};
@@ -44,6 +45,28 @@ pub(crate) async fn until_up(agent: &Control, count: usize) {
         }
     };
     tokio::time::timeout(LIMIT, all_up).await.expect("in time");
+}
+
+/// Returns the first answer of `attempt`.
+pub(crate) async fn first<T>(attempt: impl AsyncFn() -> Option<T>) -> T {
+    let attempts = async {
+        loop {
+            if let Some(answer) = attempt().await {
+                return answer;
+            }
+            tokio::time::sleep(Duration::from_millis(50)).await;
+        }
+    };
+    tokio::time::timeout(LIMIT, attempts).await.expect("in time")
+}
+
+/// Returns the response to `request`. A client gives up after seconds, but a test waits for
+/// [`LIMIT`].
+pub(crate) async fn patiently<T>(
+    request: impl AsyncFn() -> Result<T, AskError>,
+) -> Result<T, AskError> {
+    let is_response = |result: &_| !matches!(result, Err(AskError::TimedOut { .. }));
+    first(async || Some(request().await).filter(is_response)).await
 }
 
 /// Serves the API of `agent` at a socket in `dir`, until the returned sender is dropped.

@@ -15,7 +15,7 @@ use phi_node::internal::wire::Labels;
 use serde_json::{Value, json};
 use tokio::process::Command;
 
-use super::agents::{LIMIT, options, serve, until_up};
+use super::agents::{first, options, patiently, serve, until_up};
 use super::openapi::{ask, check, until};
 use crate::launcher::{self, Running};
 
@@ -25,8 +25,15 @@ const ZONE: &str = "b\"} <i>";
 /// a minute for each other. So a busy machine does not make them accuse each other.
 const TOLERATED_INTERVALS: u32 = 60;
 
-async fn phi(socket: &Path, words: &[&str]) -> std::io::Result<Output> {
-    Command::from(launcher::program(&[])).args(words).arg("--socket").arg(socket).output().await
+/// Runs the program. It gives up on a slow agent after seconds, but this waits longer.
+async fn phi(socket: &Path, words: &[&str]) -> Output {
+    first(async || {
+        let mut command = Command::from(launcher::program(&[]));
+        let output = command.args(words).arg("--socket").arg(socket).output().await.unwrap();
+        let has_given_up = String::from_utf8_lossy(&output.stderr).contains("did not respond");
+        (!has_given_up).then_some(output)
+    })
+    .await
 }
 
 /// Starts an agent in [`ZONE`] as a process, which can be stopped without closing its port.
@@ -51,25 +58,13 @@ fn survivor(name: &str, seed: Option<SocketAddr>) -> Agent {
     Agent::start(Options { labels, detection, interval, host_check: false, ..usual }).unwrap()
 }
 
-/// Returns the first answer of `attempt`.
-async fn first<T>(attempt: impl AsyncFn() -> Option<T>) -> T {
-    let attempts = async {
-        loop {
-            if let Some(answer) = attempt().await {
-                return answer;
-            }
-            tokio::time::sleep(Duration::from_millis(50)).await;
-        }
-    };
-    tokio::time::timeout(LIMIT, attempts).await.unwrap()
-}
-
 /// Returns an answer to `question` from a time in which exactly the `lost` members were not up. A
 /// busy machine can stop the other members of [`ZONE`] too, at any moment.
 async fn while_lost<T>(socket: &Path, lost: &[&str], question: impl AsyncFn() -> T) -> T {
     let client = ApiClient::new(socket.to_owned());
+    let members = async || patiently(async || client.members().await).await.unwrap();
     first(async || {
-        let before = client.members().await.unwrap();
+        let before = members().await;
         let is_expected = |member: &MemberView| {
             let is_up = member.state == Liveness::Up;
             is_up != lost.contains(&member.name.as_str()) && !member.labels.is_empty()
@@ -78,7 +73,7 @@ async fn while_lost<T>(socket: &Path, lost: &[&str], question: impl AsyncFn() ->
             return None;
         }
         let answer = question().await;
-        (client.members().await.unwrap().seq == before.seq).then_some(answer)
+        (members().await.seq == before.seq).then_some(answer)
     })
     .await
 }
@@ -135,7 +130,7 @@ async fn a_lost_zone_is_one_problem() {
         (&problem["problem"], &problem["beneath"][1]["name"]),
         (&json!("lost"), &json!("b2"))
     );
-    let text = phi(&socket, &["status"]).await.unwrap();
+    let text = phi(&socket, &["status"]).await;
     assert_eq!(text.status.code(), Some(4));
     let text = String::from_utf8(text.stdout).unwrap();
     assert!(
@@ -152,7 +147,7 @@ async fn a_lost_zone_is_one_problem() {
         launcher::send(&agent.child, Signal::SIGCONT);
         let text_of = async |words: &[&str]| {
             let output = while_lost(&socket, lost, async || phi(&socket, words).await).await;
-            String::from_utf8(output.unwrap().stdout).unwrap()
+            String::from_utf8(output.stdout).unwrap()
         };
         let text = text_of(&["status"]).await;
         let said = [text.contains("IS LOST"), text.contains("was lost")];
@@ -161,7 +156,7 @@ async fn a_lost_zone_is_one_problem() {
     }
     // A member that has just woken may not be heard on each link yet.
     first(async || {
-        let output = phi(&socket, &["status", "--json"]).await.unwrap();
+        let output = phi(&socket, &["status", "--json"]).await;
         let status: Value = serde_json::from_slice(&output.stdout).unwrap();
         assert_eq!(output.status.success(), status["problems"] == json!([]), "{status}");
         faults(&status).is_empty().then_some(())
@@ -172,7 +167,7 @@ async fn a_lost_zone_is_one_problem() {
 
 async fn check_events_and_metrics(socket: PathBuf) {
     let events = async |flags: &[&str]| -> Vec<Value> {
-        let lines = phi(&socket, &[&["events", "--json"], flags].concat()).await.unwrap().stdout;
+        let lines = phi(&socket, &[&["events", "--json"], flags].concat()).await.stdout;
         let all = serde_json::Deserializer::from_slice(&lines).into_iter().map(Result::unwrap);
         all.filter(|it: &Value| it["event"] == "finding-began").collect()
     };
@@ -180,14 +175,15 @@ async fn check_events_and_metrics(socket: PathBuf) {
     check("FindingEvent", events(&["--findings"]).await.first().unwrap());
     for words in [&["events"][..], &["events", "b1"], &["events", "--services"], &["status", "b1"]]
     {
-        let text = String::from_utf8(phi(&socket, words).await.unwrap().stdout).unwrap();
+        let text = String::from_utf8(phi(&socket, words).await.stdout).unwrap();
         assert!(text.contains("IS LOST"), "{words:?}: {text}");
     }
     for words in [&["events", "a2"][..], &["events", "--json"], &["status", "a2"]] {
-        let text = String::from_utf8(phi(&socket, words).await.unwrap().stdout).unwrap();
+        let text = String::from_utf8(phi(&socket, words).await.stdout).unwrap();
         assert!(!text.is_empty() && !text.contains("IS LOST"), "{words:?}: {text}");
     }
-    let metrics = ApiClient::new(socket.clone()).metrics().await.unwrap();
+    let client = ApiClient::new(socket.clone());
+    let metrics = patiently(async || client.metrics().await).await.unwrap();
     assert!(metrics.contains(r#"phi_finding{kind="lost",subject="zone=b\"} <i>"} 1"#), "{metrics}");
     let count = |name| {
         let line = metrics.lines().find(|it| it.starts_with(&format!("{name}{{member=\"a2\"")));

@@ -13,7 +13,7 @@ use phi_node::internal::driver::{Agent, Control, Options};
 use phi_node::internal::proto::Detection;
 use tokio::process::Command;
 
-use super::agents::{LIMIT, options, serve, start, until_up};
+use super::agents::{LIMIT, first, options, patiently, serve, start, until_up};
 use crate::launcher;
 
 /// Method: start two agents, and record one at the other with the program. Then read the file.
@@ -54,21 +54,26 @@ async fn the_program_writes_a_trace() {
 /// each verdict, and a busy machine can keep any agent from running for seconds.
 fn start_patient(name: &str, seed: Option<SocketAddr>) -> Agent {
     let detection = Detection::default().with_tolerated_pause(10 * LIMIT);
-    Agent::start(Options { detection, ..options(name, seed) }).expect("it starts")
+    // Many agents with a short interval would be much of that load themselves.
+    let interval = Duration::from_millis(500);
+    Agent::start(Options { detection, interval, ..options(name, seed) }).expect("it starts")
 }
 
 /// Returns the members once the agent watches exactly its own observers. It knows those as soon as
 /// it knows all members, but begins to watch each one only after a handshake.
 async fn settled_members(client: &ApiClient) -> Vec<MemberView> {
-    loop {
-        let refused = client.arrivals("a0").await.expect_err("it does not hear itself");
+    first(async || {
+        let refused = refusal(client, "a0").await;
         let AskError::Refused { members: observers, .. } = refused else { panic!("{refused}") };
-        let members = client.members().await.expect("an answer").members;
-        if members.iter().all(|it| it.observed == observers.contains(&it.name.to_string())) {
-            return members;
-        }
-        tokio::time::sleep(Duration::from_millis(20)).await;
-    }
+        let members = patiently(async || client.members().await).await.expect("an answer").members;
+        let is_settled = |it: &MemberView| it.observed == observers.contains(&it.name.to_string());
+        members.iter().all(is_settled).then_some(members)
+    })
+    .await
+}
+
+async fn refusal(client: &ApiClient, name: &str) -> AskError {
+    patiently(async || client.arrivals(name).await).await.expect_err("it is not watched")
 }
 
 /// Method: start so many agents that each one watches only some of the others. Then ask for the
@@ -77,27 +82,28 @@ async fn settled_members(client: &ApiClient) -> Vec<MemberView> {
 async fn only_observers_can_record_a_member() {
     const AGENTS: usize = 9;
     let dir = tempfile::tempdir().expect("a directory");
-    let first = start_patient("a0", None);
-    let seed = first.handle().local_addr();
+    let a0 = start_patient("a0", None);
+    let seed = a0.handle().local_addr();
     let _others: Vec<Agent> =
         (1..AGENTS).map(|number| start_patient(&format!("a{number}"), Some(seed))).collect();
-    until_up(&Control::of(&first), AGENTS - 1).await;
-    let (socket, _stop) = serve(&first, dir.path());
+    until_up(&Control::of(&a0), AGENTS - 1).await;
+    let (socket, _stop) = serve(&a0, dir.path());
     let client = ApiClient::new(socket);
-    let members = tokio::time::timeout(LIMIT, settled_members(&client)).await.expect("in time");
+    let members = settled_members(&client).await;
     let unwatched = members.iter().find(|it| !it.observed && !it.is_self).expect("some are not");
     for name in ["a0", unwatched.name.as_str()] {
-        let refused = client.arrivals(name).await.expect_err("it is not watched");
+        let refused = refusal(&client, name).await;
         let text = refused.to_string();
         assert!(text.contains("ask an observer: a"), "{text}");
         let AskError::Refused { status: 409, members, .. } = refused else { panic!("{refused}") };
         assert!(members.len() >= 2, "{members:?}");
     }
-    let unknown = client.arrivals("unknown").await.expect_err("unknown");
+    let unknown = refusal(&client, "unknown").await;
     assert_matches!(unknown, AskError::Refused { status: 404, .. }, "{unknown}");
 
     let watched = members.iter().find(|member| member.observed).expect("some are");
-    let mut arrivals = client.arrivals(watched.name.as_str()).await.expect("it is watched");
+    let arrivals = patiently(async || client.arrivals(watched.name.as_str()).await).await;
+    let mut arrivals = arrivals.expect("it is watched");
     let line = arrivals.next().await.expect("a line").expect("not the end");
     assert_matches!(line, ArrivalView::Listening { id, .. } if id == watched.id);
     let line = tokio::time::timeout(LIMIT, arrivals.next()).await.expect("in time");
