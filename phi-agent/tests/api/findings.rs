@@ -73,7 +73,10 @@ async fn while_lost<T>(socket: &Path, lost: &[&str], question: impl AsyncFn() ->
             return None;
         }
         let answer = question().await;
-        (members().await.seq == before.seq).then_some(answer)
+        // A member that was down in between has a new incarnation.
+        let life = |member: &MemberView| (member.state, member.incarnation);
+        let after = members().await;
+        before.members.iter().map(life).eq(after.members.iter().map(life)).then_some(answer)
     })
     .await
 }

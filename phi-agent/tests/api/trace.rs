@@ -59,21 +59,17 @@ fn start_patient(name: &str, seed: Option<SocketAddr>) -> Agent {
     Agent::start(Options { detection, interval, ..options(name, seed) }).expect("it starts")
 }
 
-/// Returns the members once the agent watches exactly its own observers. It knows those as soon as
-/// it knows all members, but begins to watch each one only after a handshake.
-async fn settled_members(client: &ApiClient) -> Vec<MemberView> {
-    first(async || {
-        let refused = refusal(client, "a0").await;
-        let AskError::Refused { members: observers, .. } = refused else { panic!("{refused}") };
-        let members = patiently(async || client.members().await).await.expect("an answer").members;
-        let is_settled = |it: &MemberView| it.observed == observers.contains(&it.name.to_string());
-        members.iter().all(is_settled).then_some(members)
-    })
-    .await
+async fn members(client: &ApiClient) -> Vec<MemberView> {
+    patiently(async || client.members().await).await.expect("an answer").members
 }
 
-async fn refusal(client: &ApiClient, name: &str) -> AskError {
-    patiently(async || client.arrivals(name).await).await.expect_err("it is not watched")
+/// Returns the observers that the agent names in its refusal.
+fn observers_in(refused: AskError) -> Vec<String> {
+    let text = refused.to_string();
+    assert!(text.contains("ask an observer: a"), "{text}");
+    let AskError::Refused { status: 409, members, .. } = refused else { panic!("{refused}") };
+    assert!(members.len() >= 2, "{members:?}");
+    members
 }
 
 /// Method: start so many agents that each one watches only some of the others. Then ask for the
@@ -89,21 +85,25 @@ async fn only_observers_can_record_a_member() {
     until_up(&Control::of(&a0), AGENTS - 1).await;
     let (socket, _stop) = serve(&a0, dir.path());
     let client = ApiClient::new(socket);
-    let members = settled_members(&client).await;
-    let unwatched = members.iter().find(|it| !it.observed && !it.is_self).expect("some are not");
-    for name in ["a0", unwatched.name.as_str()] {
-        let refused = refusal(&client, name).await;
-        let text = refused.to_string();
-        assert!(text.contains("ask an observer: a"), "{text}");
-        let AskError::Refused { status: 409, members, .. } = refused else { panic!("{refused}") };
-        assert!(members.len() >= 2, "{members:?}");
-    }
-    let unknown = refusal(&client, "unknown").await;
+    let record = async |name: &str| patiently(async || client.arrivals(name).await).await;
+    let neighbours = observers_in(record("a0").await.expect_err("it does not hear itself"));
+    let unknown = record("unknown").await.expect_err("unknown");
     assert_matches!(unknown, AskError::Refused { status: 404, .. }, "{unknown}");
 
-    let watched = members.iter().find(|member| member.observed).expect("some are");
-    let arrivals = patiently(async || client.arrivals(watched.name.as_str()).await).await;
-    let mut arrivals = arrivals.expect("it is watched");
+    // If observers are slow, the agent takes over their members, at any moment and for long.
+    let is_unwatched = |member: &MemberView| !member.observed && !member.is_self;
+    if let Some(unwatched) = members(&client).await.into_iter().find(is_unwatched) {
+        if let Err(refused) = record(unwatched.name.as_str()).await {
+            assert!(!observers_in(refused).contains(&"a0".to_owned()));
+        } else {
+            assert!(members(&client).await.iter().any(|it| it.id == unwatched.id && it.observed));
+        }
+    }
+
+    // Unlike such a watch, that over a neighbour does not end.
+    let is_watched = |it: &MemberView| it.observed && neighbours.contains(&it.name.to_string());
+    let watched = first(async || members(&client).await.into_iter().find(is_watched)).await;
+    let mut arrivals = record(watched.name.as_str()).await.expect("it is watched");
     let line = arrivals.next().await.expect("a line").expect("not the end");
     assert_matches!(line, ArrivalView::Listening { id, .. } if id == watched.id);
     let line = tokio::time::timeout(LIMIT, arrivals.next()).await.expect("in time");
