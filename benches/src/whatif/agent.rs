@@ -9,8 +9,8 @@ use phi_node::internal::wire::Interval;
 use rayon::prelude::*;
 use serde::Serialize;
 
-use super::link::{Calm, Link};
-use super::simulation::{Crash, Replay, SUSPECT, WARNED, runs};
+use super::link::Link;
+use super::simulation::{Crash, LiveHost, Replay, SUSPECT, WARNED, runs};
 use crate::output::six_digits;
 
 /// The pauses that are tried if the default is too short (s).
@@ -148,25 +148,36 @@ impl Trial {
 /// Finds a pause that avoids all false verdicts, also before the agent has learnt anything. Returns
 /// it with its replays.
 fn longer_pause(worst: &Link) -> Result<Option<(Duration, Vec<Replay>)>> {
-    let mut working = Vec::new();
-    for pause in PAUSES_S.map(Duration::from_secs) {
-        // A pause that ends within a blackout could work only by luck.
-        if pause <= default_pause() || patience(pause)? < worst.longest_blackout() {
-            continue;
+    let mut longer =
+        PAUSES_S.map(Duration::from_secs).into_iter().filter(|it| *it > default_pause());
+    let shortest = loop {
+        let Some(pause) = longer.next() else { return Ok(None) };
+        if avoids_verdicts(worst, pause)? {
+            break pause;
         }
+    };
+    // The second pause that works leaves a margin, if there is a second one.
+    for pause in longer.chain([shortest]) {
         let all = replays(worst, pause)?;
         if all.iter().all(|replay| replay.verdicts == 0) {
-            working.push((pause, all));
-        }
-        // The second pause that works leaves a margin.
-        if working.len() == 2 {
-            break;
+            return Ok(Some((pause, all)));
         }
     }
-    Ok(working.pop())
+    Ok(None)
 }
 
-/// Says what is simulated next. All steps together can take a minute for a day of pings.
+/// Returns whether no replay has a false verdict. It simulates less than [`replays`].
+fn avoids_verdicts(worst: &Link, pause: Duration) -> Result<bool> {
+    // A pause that ends within a blackout could work only by luck.
+    if patience(pause)? < worst.longest_blackout() {
+        return Ok(false);
+    }
+    show_progress(pause, "the worst parts of the recording");
+    let host = LiveHost::new(worst, pause).without_learning()?;
+    Ok(!(0..runs(REPLAYS)).into_par_iter().any(|seed| host.has_verdict(seed.into())))
+}
+
+/// Says what is simulated next. A long recording of a bad link can take minutes.
 fn show_progress(pause: Duration, what: &str) {
     let pause = humantime::format_duration(pause);
     writeln!(io::stderr(), "simulating the agent with tolerate-pause {pause}: {what}").ok();
@@ -189,8 +200,8 @@ fn patience(pause: Duration) -> Result<Duration> {
 
 fn replays(worst: &Link, pause: Duration) -> Result<Vec<Replay>> {
     show_progress(pause, "the worst parts of the recording");
-    let replay = |seed: u32| Replay::without_learning(worst, pause, seed.into());
-    (0..runs(REPLAYS)).into_par_iter().map(replay).collect()
+    let host = LiveHost::new(worst, pause).without_learning()?;
+    Ok((0..runs(REPLAYS)).into_par_iter().map(|seed| host.replay(seed.into())).collect())
 }
 
 /// Returns the false verdicts of the default settings in the whole recordings, in the worst replay.
@@ -198,10 +209,8 @@ fn verdicts_with_learning(recordings: &[Link]) -> usize {
     show_progress(default_pause(), "the whole recording");
     let total: Duration = recordings.iter().map(|link| link.length).sum();
     let count = if total > LONG { 1 } else { runs(REPLAYS) };
-    let links: Vec<Link> = recordings.iter().map(|it| it.shortened(Calm::NO_VERDICTS)).collect();
-    let verdicts = |seed: u32| {
-        let replay = |link| Replay::run(link, default_pause(), seed.into()).verdicts;
-        links.par_iter().map(replay).sum::<usize>()
-    };
+    let hosts: Vec<_> =
+        recordings.iter().map(|link| LiveHost::new(link, default_pause())).collect();
+    let verdicts = |seed: u32| hosts.par_iter().map(|host| host.verdicts(seed.into())).sum();
     (0..count).into_par_iter().map(verdicts).max().unwrap_or(0)
 }

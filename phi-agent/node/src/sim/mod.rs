@@ -267,7 +267,7 @@ pub use scenario::{
     Bounds, NAMED, Named, ParseScenarioError, Scenario, SizeError, UnknownSafeguard,
     UnknownScenario, random_faults,
 };
-pub use world::levels::{Levels, run_with_levels};
+pub use world::levels::{Levels, WatchedRun};
 
 use world::World;
 
