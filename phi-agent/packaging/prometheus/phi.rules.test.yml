@@ -111,7 +111,7 @@ tests:
               summary: db3 is down
               description: >-
                 For the reason and what to do, run `phi status db3` on another host. If the host is
-                gone for good, run `phi forget db3`.
+                gone permanently, run `phi forget db3`.
       - eval_time: 5m
         alertname: PhiMemberDown
         exp_alerts: *db3

@@ -17,7 +17,7 @@ groups:
           summary: "{{ $labels.member }} is down"
           description: >-
             For the reason and what to do, run `phi status {{ $labels.member }}` on another host.
-            If the host is gone for good, run `phi forget {{ $labels.member }}`.
+            If the host is gone permanently, run `phi forget {{ $labels.member }}`.
 
       - alert: PhiNoMajority
         # With two hosts, each planned restart takes the majority away. It is no reason for an alarm,

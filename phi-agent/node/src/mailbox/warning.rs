@@ -24,7 +24,7 @@ pub(super) fn log_lasting_loss(count: &Count) {
         present,
         known,
         "This member still sees no majority, and absent members do not expire without one. \
-         Absent: {}. If they are gone for good, call `Cluster::forget` for each, or restart all \
+         Absent: {}. If they are gone permanently, call `Cluster::forget` for each, or restart all \
          members at once without their state. To prevent this, call `Cluster::leave` on SIGTERM",
         names.join(", ")
     );
