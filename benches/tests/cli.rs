@@ -18,6 +18,18 @@ fn phi_bench(folder: &Path, arguments: &[&str]) -> io::Result<Output> {
     command.env("PHI_BENCH_RUNS", "1").current_dir(folder).args(arguments).output()
 }
 
+/// Returns what the program prints on a terminal. This needs Python.
+fn on_a_terminal(folder: &Path, arguments: &[&str]) -> io::Result<String> {
+    let mut command = Command::new("python3");
+    command.args([
+        "-c",
+        "import pty, sys; pty.spawn(sys.argv[1:])",
+        env!("CARGO_BIN_EXE_phi-bench"),
+    ]);
+    command.env("PHI_BENCH_RUNS", "1").current_dir(folder).args(arguments);
+    Ok(String::from_utf8_lossy_owned(command.output()?.stdout))
+}
+
 /// Returns a recording with a heartbeat every millisecond. Some are lost and some are late.
 fn recording() -> String {
     let mut lines = vec!["# name: small".to_owned(), "# period_ns: 1000000".to_owned()];
@@ -52,7 +64,9 @@ fn the_committed_results_are_drawn() {
     assert!(output.status.success(), "{output:?}");
     let page = fs::read_to_string(folder.path().join("target/phi-bench/report.html"));
     let page = page.expect("written");
-    for part in ["How soon is a crash noticed?", "fixed timeout", "What the defaults cost"] {
+    for part in
+        ["How soon is a crash noticed?", "fixed timeout", "What the defaults cost", "what is wrong"]
+    {
         assert!(page.contains(part), "{part}");
     }
     for wrong in ["NaN", ">inf", "src=", "<script", "@import", "url(http", "&lt;svg"] {
@@ -66,10 +80,7 @@ fn on_a_terminal_the_report_ends_with_its_headline_and_its_page() {
         return;
     }
     let folder = tempfile::tempdir().expect("a folder for the test");
-    let mut command = Command::new("python3");
-    command.args(["-c", "import pty, sys; pty.spawn(sys.argv[1:])"]);
-    command.args([env!("CARGO_BIN_EXE_phi-bench"), "report"]).current_dir(folder.path());
-    let text = String::from_utf8(command.output().expect("runs").stdout).expect("text");
+    let text = on_a_terminal(folder.path(), &["report"]).expect("runs");
     let lines: Vec<&str> = text.lines().collect();
     let [notes @ .., headline, "", page] = &lines[..] else { panic!("{text}") };
     assert!(notes.len() < 10 && headline.starts_with("phi beats a tuned timeout"), "{text}");
@@ -173,6 +184,67 @@ fn a_report_begins_with_the_doubt_that_its_advice_mentions() {
         assert_eq!(page.contains("<body>\n<pre>n0 ends in a silence of 7.0 s"), has_doubt);
         assert_eq!(page.contains("Settle this doubt"), has_doubt);
     }
+}
+
+/// Writes a ping log with a blackout of 6 s to `db-2.log`.
+fn write_pings_with_a_blackout(folder: &Path) -> io::Result<()> {
+    let line = |n| format!("[{n}.02] 64 bytes from 192.0.2.1: icmp_seq={n} ttl=57 time=20 ms\n");
+    let log: String = (1..130).filter(|n| !(70..76).contains(n)).map(line).collect();
+    fs::write(folder.join("db-2.log"), log)
+}
+
+const REPORT: [&str; 7] =
+    ["report", "--trace", "db-2.log", "--detector", "phi", "--out", "db.html"];
+
+#[test]
+fn a_needed_setting_comes_first_with_its_file() -> io::Result<()> {
+    let folder = tempfile::tempdir()?;
+    write_pings_with_a_blackout(folder.path())?;
+    let file = phi_agent::settings::FILE_DEFAULT;
+    let change = format!("A change is needed. Set tolerate-pause = \"6s\" in {file} on all hosts.");
+    for arguments in [&["whatif", "db-2.log"][..], &REPORT] {
+        let said = String::from_utf8_lossy_owned(phi_bench(folder.path(), arguments)?.stdout);
+        assert_eq!(said.lines().next(), Some(&*change));
+    }
+    let page = fs::read_to_string(folder.path().join("db.html"))?;
+    let page = page.replace("&quot;", "\"").replace("&#x2f;", "/");
+    assert!(page.contains(&format!("<body>\n<p class=\"change\">{change}</p>")), "{page}");
+
+    if !Need::Python3.is_missing() {
+        let said = on_a_terminal(folder.path(), &REPORT)?;
+        let first = said.lines().find(|line| line.contains("timeout") || line.contains("change"));
+        assert_eq!(first, Some(&*change), "{said}");
+    }
+    Ok(())
+}
+
+#[test]
+fn the_page_and_the_text_name_the_same_two_times_of_a_detector() -> io::Result<()> {
+    let folder = tempfile::tempdir()?;
+    write_pings_with_a_blackout(folder.path())?;
+    let said = String::from_utf8_lossy_owned(phi_bench(folder.path(), &REPORT)?.stdout);
+    let page = fs::read_to_string(folder.path().join("db.html"))?;
+    let row = page.lines().find(|line| line.contains("<td>a Detector at")).expect("a row");
+    let [mean, end] =
+        ["time to down, mean, s\">", "time to down at the end, s\">"].map(|heading| {
+            let (_, cell) = row.split_once(heading).expect(row);
+            cell.split_once('<').expect(row).0
+        });
+    assert_ne!(mean, end);
+    let both = format!("after {mean} s on average, and after {end} s at the end of the recording");
+    assert!(said.contains(&both), "{both}: {said}");
+    Ok(())
+}
+
+#[test]
+fn the_page_of_a_ping_log_has_no_empty_column_and_names_the_installed_program() -> io::Result<()> {
+    let folder = tempfile::tempdir()?;
+    write_pings_with_a_blackout(folder.path())?;
+    phi_bench(folder.path(), &REPORT)?;
+    let page = fs::read_to_string(folder.path().join("db.html"))?;
+    assert!(page.contains("<th>recording</th><th>interval, s</th>"), "{page}");
+    assert!(page.contains("<pre>phi-bench report --trace") && !page.contains("cargo run"));
+    Ok(())
 }
 
 /// Goal: the error for an unknown detector lists the known ones.

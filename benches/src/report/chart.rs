@@ -31,6 +31,8 @@ pub(super) struct Chart {
     pub(super) y_ticks: Vec<Tick>,
     pub(super) lines: Vec<Line>,
     pub(super) marks: Vec<Mark>,
+    /// A large dot, which covers all lines and marks.
+    pub(super) highlight: Option<Mark>,
     pub(super) words: Vec<Word>,
     /// Thin lines from names to their lines.
     pub(super) leaders: Vec<Line>,

@@ -149,7 +149,7 @@ pub(crate) fn run(args: &Args) -> Result<()> {
     Ok(())
 }
 
-/// Prints the answer last, where the reader of a terminal looks. The page has the tables.
+/// Prints what fits on the screen of a terminal. The page has the tables.
 fn print_summary(out: &mut impl Write, words: &Words) -> io::Result<()> {
     let advice = words.advice.iter().map(|advice| &advice.answer);
     for paragraph in words.doubts.iter().chain(advice).chain(&words.notes).chain([&words.answer]) {
@@ -159,7 +159,8 @@ fn print_summary(out: &mut impl Write, words: &Words) -> io::Result<()> {
 }
 
 fn print_all(out: &mut impl Write, findings: &Findings, words: &Words) -> io::Result<()> {
-    for paragraph in words.doubts.iter().chain([&words.answer]).chain(&words.notes) {
+    let change = words.advice.iter().flat_map(|advice| &advice.change);
+    for paragraph in words.doubts.iter().chain(change).chain([&words.answer]).chain(&words.notes) {
         writeln!(out, "{paragraph}\n")?;
     }
     for table in tables::tables(findings, true) {

@@ -3,7 +3,7 @@
 use anyhow::{Context as _, Result};
 use minijinja::value::Serde;
 use minijinja::{AutoEscape, Environment};
-use phi_bench::results::{Recording, Report};
+use phi_bench::results::{Recording, Report, Results};
 use serde::Serialize;
 
 use super::age::age;
@@ -38,13 +38,13 @@ struct Page<'a> {
     #[serde(flatten)]
     words: &'a Words,
     tables: Vec<Table>,
-    recordings: Vec<&'a Recording>,
 }
 
 /// Returns the page as HTML.
 pub(super) fn page(findings: &Findings, words: &Words) -> Result<String> {
     let report = &findings.report;
-    let results = &report.results;
+    let mut tables = tables(findings, false);
+    tables.push(recordings(&report.results));
     let both_forms = |panel: &Panel<'_>| Ok([chart(panel, false)?, chart(panel, true)?]);
     let page = Page {
         bars: headline(findings)?,
@@ -54,10 +54,35 @@ pub(super) fn page(findings: &Findings, words: &Words) -> Result<String> {
         has_bars: Headline::of(findings).verdict().is_some(),
         is_own: findings.is_own,
         words,
-        tables: tables(findings, false),
-        recordings: results.known.iter().chain(&results.elsewhere).collect(),
+        tables,
     };
     render("page.html", &page)
+}
+
+/// Lists the recordings. Only those in the native format can say what is wrong with their network.
+fn recordings(results: &Results) -> Table {
+    let all = || results.known.iter().chain(&results.elsewhere);
+    let has_kinds = all().any(|recording| !recording.kind.is_empty());
+    let cells = |[name, kind, figures @ ..]: [String; 5]| -> Vec<String> {
+        [name].into_iter().chain(has_kinds.then_some(kind)).chain(figures).collect()
+    };
+    let row = |recording: &Recording| {
+        cells([
+            recording.name.clone(),
+            recording.kind.clone(),
+            recording.period_s.to_string(),
+            recording.heartbeats.to_string(),
+            recording.outages.to_string(),
+        ])
+    };
+    let header = ["recording", "what is wrong", "interval, s", "heartbeats", "outages"];
+    Table {
+        name: "recordings",
+        title: "The recordings".to_owned(),
+        about: String::new(),
+        header: cells(header.map(str::to_owned)),
+        rows: all().map(row).collect(),
+    }
 }
 
 /// Returns the headline picture as SVG.

@@ -8,6 +8,7 @@ use phi_bench::results::{Detector, Results};
 
 use super::chart::{Chart, Frame, Shape};
 use super::colours::Colours;
+use super::headline::PHI;
 use super::scale::{plain, scientific, step_above};
 use super::scheduled::Scheduled;
 use super::{Findings, judged_recordings, names, tuning};
@@ -134,6 +135,11 @@ impl Panel<'_> {
                 );
                 frame.mark(class, (*periods, rate.max(end)), tip);
             }
+            // On a steady network, phi is a single dot on the lines of the others.
+            if line.detector.name == PHI {
+                let last = frame.chart.marks.last().filter(|mark| mark.class == *class);
+                frame.chart.highlight = last.cloned();
+            }
         }
         for (line, (name, class)) in named() {
             names::add(&mut frame, class, name, &line.points(end));
@@ -204,6 +210,16 @@ mod tests {
                 assert!(drawn.any(is_same), "{}: {at:?}", line.detector.name);
             }
         }
+    }
+
+    #[test]
+    fn phi_stands_out_where_the_lines_coincide() {
+        let trace = World::parse("normal").expect("known").trace_of(1_000);
+        let set = Set::of(vec![trace]).expect("legal");
+        let findings = Findings::of(&all()[..7], &set, &Set::default()).expect("legal");
+        let svg = super::super::page::chart(&panels(&findings)[0], true).expect("drawable");
+        let (_, topmost) = svg.rsplit_once("<circle ").expect("dots");
+        assert!(topmost.contains(r#"r="6"><title>phi, threshold"#), "{topmost}");
     }
 
     /// Method: on a steady link, all lines nearly coincide. Then one detector is left out.

@@ -34,13 +34,15 @@ pub(super) struct Advice {
     pub(super) phi: f64,
     /// The silence that reaches the threshold at the end of the recordings (s).
     pub(super) timeout_s: f64,
+    /// The mean of that silence, from the first heartbeat on (s).
+    pub(super) timeout_mean_s: f64,
     /// The longest silence that the code sets because of outages (s).
     pub(super) limit_s: Option<f64>,
     /// What `timeout_s` would be without that limit, as `report` measures the model (s).
     pub(super) timeout_without_limit_s: f64,
     /// The time from a crash to its suspicion while the detector learns the recordings (s): mean,
     /// and 99th percentile of the slowest recording.
-    pub(super) detection_mean_s: f64,
+    detection_mean_s: f64,
     detection_p99_s: f64,
     /// How many false alarms this threshold would have raised in the recordings.
     pub(super) false_alarms_recorded: u64,
@@ -77,6 +79,7 @@ impl Advice {
                 .as_secs_f64(),
             phi,
             timeout_s: trial.timeout_end_s,
+            timeout_mean_s: trial.timeout_mean_s,
             limit_s: longest.map(seconds),
             timeout_without_limit_s: bare.timeout_end_s,
             detection_mean_s: six_digits(mean_s),

@@ -3,12 +3,14 @@
 use serde::Serialize;
 
 use super::Advice;
-use super::words::{answer, in_words};
+use super::words::{answer, change, in_words};
 use crate::output::three_digits;
 
 /// The data for the advice in the template `page.html`.
 #[derive(Serialize)]
 pub(crate) struct Summary {
+    /// The setting that the agent needs, if any. The answer also begins with it.
+    pub(crate) change: Option<String>,
     pub(crate) answer: String,
     rows: Vec<Row>,
     /// The whole advice, with its code.
@@ -23,14 +25,21 @@ struct Row {
     false_alarms: u64,
     /// `None` for the agent, whose simulation leaves outages out.
     outages_missed: Option<u64>,
-    /// The mean time until a silent peer is down (s).
-    down_after_s: Option<String>,
+    /// The time until a silent peer is down (s): the mean, and the time at the end of the
+    /// recording. The agent is simulated for the mean only.
+    down_mean_s: Option<String>,
+    down_end_s: Option<String>,
 }
 
 impl Summary {
     pub(crate) fn of(advice: &Advice) -> Self {
         let rows = agent(advice).chain(peers(advice)).chain([detector(advice)]);
-        Self { answer: answer(advice), rows: rows.collect(), text: in_words(advice) }
+        Self {
+            change: change(advice),
+            answer: answer(advice),
+            rows: rows.collect(),
+            text: in_words(advice),
+        }
     }
 }
 
@@ -41,7 +50,8 @@ fn agent(advice: &Advice) -> impl Iterator<Item = Row> {
         is_advised: trial.false_verdicts == 0 || advice.agent.is_learnt,
         false_alarms: trial.false_verdicts as u64,
         outages_missed: None,
-        down_after_s: trial.detection_mean_s.map(three_digits),
+        down_mean_s: trial.detection_mean_s.map(three_digits),
+        down_end_s: None,
     })
 }
 
@@ -58,7 +68,8 @@ fn peers(advice: &Advice) -> impl Iterator<Item = Row> {
             is_advised,
             false_alarms: trial.false_alarms,
             outages_missed: Some(trial.outages_missed),
-            down_after_s: Some(three_digits(trial.timeout_mean_s)),
+            down_mean_s: Some(three_digits(trial.timeout_mean_s)),
+            down_end_s: Some(three_digits(trial.timeout_end_s)),
         }
     })
 }
@@ -70,6 +81,7 @@ fn detector(advice: &Advice) -> Row {
         is_advised: false,
         false_alarms: library.false_alarms_recorded,
         outages_missed: Some(library.outages_missed),
-        down_after_s: Some(three_digits(library.detection_mean_s)),
+        down_mean_s: Some(three_digits(library.timeout_mean_s)),
+        down_end_s: Some(three_digits(library.timeout_s)),
     }
 }

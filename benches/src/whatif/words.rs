@@ -7,6 +7,9 @@ use super::link::PARTS;
 use super::simulation::{MEMBERS, WARNED};
 use crate::output::three_digits;
 
+/// The agent's default config file.
+const CONFIG_FILE: &str = "/etc/phi/phi.toml";
+
 /// The most outages that are listed.
 const OUTAGES_MAX: usize = 10;
 
@@ -54,6 +57,16 @@ fn simulated(advice: &Advice) -> String {
     }
 }
 
+/// Names the setting that the agent needs, if it needs one.
+pub(super) fn change(advice: &Advice) -> Option<String> {
+    let pause_s = advice.agent.advised.as_ref()?.tolerate_pause_s;
+    Some(format!("A change is needed. Set {}.", pause_setting(pause_s)))
+}
+
+fn pause_setting(pause_s: f64) -> String {
+    format!("tolerate-pause = \"{pause_s}s\" in {CONFIG_FILE} on all hosts")
+}
+
 pub(super) fn answer(advice: &Advice) -> String {
     if let Some(reason) = &advice.too_coarse {
         return format!(
@@ -63,23 +76,19 @@ pub(super) fn answer(advice: &Advice) -> String {
     }
     let defaults = &advice.agent.defaults;
     let apart = if advice.outages.is_empty() { "" } else { ", apart from the outages" };
-    let plain = if advice.peers.plain_timeout_is_as_good {
-        let timeout = three_digits(advice.peers.plain_timeout.timeout_mean_s);
-        format!(" On this recording, a plain timeout of {timeout} s is as good as phi's presets.\n")
-    } else {
-        "\n".to_owned()
-    };
+    let plain = plain_timeout(advice).unwrap_or_default();
     let (patience, silence) = (defaults.patience_s, three_digits(advice.ordinary_silence_s));
     if defaults.false_verdicts > 0 {
-        let what = match advice.agent.advised {
-            Some(_) => "A change is needed.",
+        let what = change(advice);
+        let what = match &what {
+            Some(change) => change,
             None if advice.agent.is_learnt => "The agent learns this link.",
             None => "This network is too bad for any tolerate-pause up to a minute.",
         };
         let times = times(defaults.false_verdicts);
         return format!(
-            "{what}{plain}With its defaults, the agent would have declared a live host down\n\
-             {times} in {}{apart}. The longest silence was {silence} s.{}{}",
+            "{what}\nWith its defaults, the agent would have declared a live host down\n\
+             {times} in {}{apart}. The longest silence was {silence} s.{}{}{plain}",
             span(advice.length_s),
             other_causes(advice),
             learning(advice).unwrap_or_default()
@@ -96,9 +105,20 @@ pub(super) fn answer(advice: &Advice) -> String {
         "Settle this doubt before you rely on the rest, which is for the rows as they were read."
     };
     format!(
-        "{what}{plain}With its defaults, the agent would have declared no live host down.\n\
-         {why}{apart}."
+        "{what}\nWith its defaults, the agent would have declared no live host down.\n\
+         {why}{apart}.{plain}"
     )
+}
+
+/// Says if the library gains nothing here. This timeout is no setting of the agent.
+fn plain_timeout(advice: &Advice) -> Option<String> {
+    advice.peers.plain_timeout_is_as_good.then(|| {
+        format!(
+            "\nFor the library only: on this recording, a plain timeout of {} s is as good as \
+             phi's presets.",
+            three_digits(advice.peers.plain_timeout.timeout_mean_s)
+        )
+    })
 }
 
 /// Returns the first sentence for a network on which the agent's own settings can stay.
@@ -127,8 +147,9 @@ fn learning(advice: &Advice) -> Option<String> {
     let slowest_s = advice.agent.defaults.detection_max_s.filter(|_| advice.agent.is_learnt)?;
     let alternative = advice.agent.alternative_pause_s.map(|pause_s| {
         format!(
-            "\nTo avoid even the first false verdicts, set tolerate-pause = \"{pause_s}s\" on all \
-             hosts,\nwhich delays the verdict about every host."
+            "\nTo avoid even the first false verdicts, set {},\nwhich delays the verdict about \
+             every host.",
+            pause_setting(pause_s)
         )
     });
     Some(format!(
@@ -172,7 +193,10 @@ fn outages(advice: &Advice) -> Option<String> {
 fn agent(advice: &Advice) -> String {
     let chosen = advice.agent.chosen();
     let which = match advice.agent.advised {
-        Some(_) => "Agent: with these settings on all hosts, no live host is declared down.",
+        Some(_) => &format!(
+            "Agent: with these lines in {CONFIG_FILE} on all hosts, no live host is declared \
+             down.\nPut them above any [table], and restart the agents one at a time."
+        ),
         None if advice.agent.is_learnt => "Agent: you can keep the defaults.",
         None => "Agent: these are the defaults.",
     };
@@ -260,7 +284,7 @@ fn library(advice: &Advice) -> String {
     let limit = library.limit_s.map(|limit| {
         format!(
             "\nThe code takes any silence of {} s for an outage. Without that limit, the detector \
-             would\nwait {} s, because it learns from outages, too.",
+             would\nwait {} s at the end, because it learns from outages, too.",
             three_digits(limit),
             three_digits(library.timeout_without_limit_s)
         )
@@ -268,12 +292,14 @@ fn library(advice: &Advice) -> String {
     format!(
         "For a Detector of your own: φ = {} raises at most one false alarm in {} about each peer\n\
          on average, if the network stays as it is ({} in the recording{}).{beyond}\n\n{}\n\n\
-         It suspects a peer after {} s of silence, once it has seen as much as was recorded.{}",
+         It suspects a silent peer after {} s on average, and after {} s at the end of the \
+         recording.{}",
         library.phi,
         span(library.promised_per_s),
         library.false_alarms_recorded,
         missed(advice, library.outages_missed),
         indented(&library.rust),
+        three_digits(library.timeout_mean_s),
         three_digits(library.timeout_s),
         limit.unwrap_or_default(),
     )

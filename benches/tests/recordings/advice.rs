@@ -69,7 +69,10 @@ fn frequent_blackouts_are_learnt_and_delay_the_verdict() {
     // The settings and the routing are those of the defaults. One sentence names the alternative.
     assert!(said.contains("\n    tolerate-pause = \"2s\"\n"), "{said}");
     assert!(said.contains("No --below avoids") && !said.contains("--below 8"), "{said}");
-    assert!(said.contains("set tolerate-pause = \"6s\" on all hosts"), "{said}");
+    assert!(
+        said.contains("set tolerate-pause = \"6s\" in /etc/phi/phi.toml on all hosts"),
+        "{said}"
+    );
     assert!(said.contains("simulating the agent with tolerate-pause 2s: the whole"), "{said}");
 
     let advice = json_of(with_blackouts(280, 6), "whatif in");

@@ -180,15 +180,17 @@ fn whatif_and_report_agree_about_an_outage() {
 }
 
 #[test]
-fn the_first_line_names_a_plain_timeout_only_if_it_is_as_good() {
+fn the_answer_ends_with_a_plain_timeout_only_if_it_is_as_good() {
     // The plain timeout needs a margin above a silence of 4 s, which the quick preset just bridges.
     for (lost, timeout) in [(0..0, Some("3.00")), (20..23, None), (70..77, Some("10.0"))] {
         let rows = (0..130).filter(|n| !lost.contains(n)).map(|n| format!("{n},20\n"));
         let table: String = ["seq,rtt_ms\n".to_owned()].into_iter().chain(rows).collect();
         let said = run_on(table, "whatif in --period 1s").1;
-        let first = said.lines().next().expect("a line");
-        let named =
-            first.split_once("a plain timeout of ").and_then(|it| it.1.split_once(" s is as good"));
+        let (answer, _) = said.split_once("\n\n").expect("paragraphs");
+        let last = answer.lines().last().expect("a line");
+        let plain =
+            last.strip_prefix("For the library only: on this recording, a plain timeout of ");
+        let named = plain.and_then(|it| it.split_once(" s is as good"));
         assert_eq!(named.map(|it| it.0), timeout, "{said}");
     }
 }
@@ -197,7 +199,10 @@ fn the_first_line_names_a_plain_timeout_only_if_it_is_as_good() {
 fn the_page_has_a_table_of_advice_and_no_empty_chart() {
     for (input, is_long) in [(sample("outage.csv"), true), (table(1, 0, 0).into(), false)] {
         let (_, _, page) = report(&input, "");
-        assert!(page.contains("<td><b>Peers::responsive</b> (advised)</td><td>0</td><td>0</td>"));
+        let advised = "<td><b>Peers::responsive</b> (advised)</td>\
+                       <td data-heading=\"false alarms\">0</td>\
+                       <td data-heading=\"outages missed\">0</td>";
+        assert!(page.contains(advised));
         for chart in ["<svg class=\"bars\"", "All thresholds"] {
             assert_eq!(page.contains(chart), is_long, "{chart}");
         }

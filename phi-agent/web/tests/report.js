@@ -74,8 +74,10 @@ function faults() {
   wrong.push(...pale);
   for (const box of document.querySelectorAll(".scroll")) {
     const name = box.querySelector("th")?.closest("tr").textContent.trim().slice(0, 30);
-    if (innerWidth > 1200 && box.scrollWidth > box.clientWidth + 1)
+    if (box.scrollWidth > box.clientWidth + 1)
       wrong.push(`the table "${name}" needs ${box.scrollWidth} pixels and has ${box.clientWidth}`);
+    for (const cell of box.querySelectorAll("td"))
+      if (cell.scrollWidth > cell.clientWidth + 1) wrong.push(`"${cell.textContent}" is cut off`);
   }
   const page = document.documentElement.scrollWidth;
   if (page > innerWidth) wrong.push(`the page is ${page} pixels wide`);
