@@ -309,8 +309,10 @@ impl<'a> Look<'a> {
         // An agent that saw the port open finds it closed, and a new reader soon hears of that.
         let has_old_agent = (self.ledger.hosts.iter())
             .any(|other| other.runs() && Some(other.agent.at) < own.broken_since);
-        let lacks_evidence =
-            !own.has_port || !has_old_agent || self.ledger.since(started.max(changed)) < OUT_WITHIN;
+        // The kernel of a hung host still accepts connections.
+        let has_closed_port = own.has_port && host.power.state != Power::Hung;
+        let is_recent = self.ledger.since(started.max(changed)) < OUT_WITHIN;
+        let lacks_evidence = !has_closed_port || !has_old_agent || is_recent;
         let own_excuse = match host.agent.state {
             Agent::Killed => Excuse::KilledWhileHung.when(started >= changed && lacks_evidence),
             Agent::Stopped | Agent::Crashed => {
