@@ -115,18 +115,28 @@ fn loss(file: &str) -> Problem {
     Problem::new(Kind::Disk, what.to_owned(), advice)
 }
 
-/// Returns what to do about a service that is down or unknown.
-pub(crate) fn advice(it: &ServiceView) -> String {
-    let (member, service) = (it.host(), &it.service);
-    // After `--`, a name is no flag. But `phi beat` takes what follows for a program.
-    let host = match it.needed_id() {
+/// Returns how a command must name the host of `service`.
+fn host_argument(service: &ServiceView) -> String {
+    let member = service.host();
+    match service.needed_id() {
         // The name would lead to the namesake that is up.
         Some(id) => short_id(id).to_owned(),
         None if member.starts_with('-') => format!("-- {member}"),
-        None => member.clone(),
-    };
-    let name =
-        if service.as_str().starts_with('-') { format!("/{service}") } else { service.to_string() };
+        None => member,
+    }
+}
+
+/// Returns how `phi beat` must name `service`. It takes what follows `--` for a program, so a slash
+/// keeps a name from looking like a flag.
+fn service_argument(service: &ServiceView) -> String {
+    let name = &service.service;
+    if name.as_str().starts_with('-') { format!("/{name}") } else { name.to_string() }
+}
+
+/// Returns what to do about a service that is down or unknown.
+pub(crate) fn advice(it: &ServiceView) -> String {
+    let member = it.host();
+    let (host, name) = (host_argument(it), service_argument(it));
     // Next to a standby that has been promoted, a restart makes a second primary.
     let restart = format!("restart it on {member}, unless a standby has replaced it");
     let is_of_host = it.state == ServiceState::Unknown

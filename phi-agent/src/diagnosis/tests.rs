@@ -137,7 +137,7 @@ fn checked_kinds(problems: &[Problem]) -> Vec<String> {
 }
 
 /// Method: cause each fault alone and with each other one, and each finding. Together they must
-/// give all kinds that the OpenAPI document lists.
+/// give all kinds that `openapi/phi.json` lists.
 #[tokio::test]
 async fn each_kind_of_problem_says_what_to_do() {
     let (mut view, own) = healthy().await;

@@ -67,8 +67,12 @@ async fn members(client: &ApiClient) -> Vec<MemberView> {
 fn observers_in(refused: AskError) -> Vec<String> {
     let text = refused.to_string();
     assert!(text.contains("ask an observer: a"), "{text}");
-    let AskError::Refused { status: 409, members, .. } = refused else { panic!("{refused}") };
-    assert!(members.len() >= 2, "{members:?}");
+    let members = if let AskError::Refused { status: 409, members, .. } = refused {
+        members
+    } else {
+        Vec::new()
+    };
+    assert!(members.len() >= 2, "{text}: {members:?}");
     members
 }
 

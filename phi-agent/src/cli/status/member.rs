@@ -209,19 +209,23 @@ mod tests {
     use super::*;
     use crate::diagnosis::cluster;
     use crate::views::findings::FindingsView;
+    use crate::views::own::SelfView;
+
+    fn text_about(member: &MemberView, all: &MembersView, own: &SelfView) -> String {
+        let findings = FindingsView::default();
+        let report = MemberReport::new(member, all, own, Bearing::new(&findings, all));
+        text(member, &[], &[], all, report)
+    }
 
     #[tokio::test]
     async fn a_member_that_was_up_gets_advice_only_while_this_host_is_cut_off() {
         let (mut all, own) = cluster(1).await;
-        let findings = FindingsView::default();
         for (standing, has_advice) in [("connected", false), ("cut-off", true), ("not-heard", true)]
         {
             standing.clone_into(&mut all.standing);
-            for member in &all.members {
-                let report = MemberReport::new(member, &all, &own, Bearing::new(&findings, &all));
-                let text = text(member, &[], &[], &all, report);
-                assert_eq!(text.contains("\nDo "), has_advice, "{text}");
-            }
+            let text_of = |member| text_about(member, &all, &own);
+            let texts: Vec<String> = all.members.iter().map(text_of).collect();
+            assert!(texts.iter().all(|text| text.contains("\nDo ") == has_advice), "{texts:?}");
         }
     }
 }
