@@ -101,11 +101,13 @@ impl Fleet {
     }
 
     fn pass(&mut self, seconds: u64) {
-        for _ in 0..4 * seconds {
-            self.net.run_ms(250);
-            for (host, node) in &mut self.net.nodes {
-                self.readers.get_mut(host).unwrap().take_events(node, self.net.now);
-            }
+        (0..4 * seconds).for_each(|_| self.step());
+    }
+
+    fn step(&mut self) {
+        self.net.run_ms(250);
+        for (host, node) in &mut self.net.nodes {
+            self.readers.get_mut(host).unwrap().take_events(node, self.net.now);
         }
     }
 

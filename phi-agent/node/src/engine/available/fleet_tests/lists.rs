@@ -1,6 +1,8 @@
 //! Restarts and new hosts neither shorten a list, nor add a server that cannot be used.
 
 use super::*;
+use crate::proto::reach;
+use crate::wire::reach::Reach;
 
 const PROXY: u16 = 7;
 
@@ -49,6 +51,26 @@ fn a_server_that_only_disks_know_is_listed_only_if_its_port_answers() {
             assert_eq!(fleet.list(reader), expected, "n{reader}");
         }
     }
+}
+
+#[test]
+fn a_server_that_only_disks_know_is_listed_as_soon_as_its_port_answers() {
+    let mut fleet = Fleet::new(1, Some(80));
+    fleet.stop(&[1]);
+    fleet.set_ports(1, Ports::Closed);
+    fleet.pass(15);
+    fleet.restart(&[2, 3, 4, 5]);
+    fleet.pass(25);
+    assert!(fleet.list(3).is_empty());
+    fleet.set_ports(1, Ports::Open);
+    let has_answered = (0..200).any(|_| {
+        fleet.step();
+        let node = fleet.net.node(3);
+        let found = reach::of(node.member(id(1)).unwrap(), NonZeroU16::new(80), node.records());
+        found == Some(Reach::Answers)
+    });
+    assert!(has_answered);
+    assert_eq!(fleet.list(3), [1]);
 }
 
 /// Method: the package has started the proxy's agent once before, without any settings.
