@@ -130,7 +130,9 @@ impl Fleet {
             // After a rename, the past of both hosts must count as it was seen then.
             let hosts = self.hosts.iter_mut();
             for (name, host) in hosts.filter(|(name, _)| [&view.own, &shared.own].contains(name)) {
-                host.release(name.as_ref(), at, shared, rows);
+                host.each_track(name.as_ref(), shared, |track, context| {
+                    track.count_until(at, context);
+                });
             }
             shared.own.clone_from(&view.own);
         }
@@ -293,12 +295,9 @@ impl Host {
         }
     }
 
-    /// Counts the time up to `at`, and makes rows of the episodes that nothing can join any more.
+    /// Makes rows of the episodes that nothing can join any more `at` that time.
     fn release(&mut self, name: Option<&Name>, at: WallTime, shared: &Shared, rows: &mut Rows) {
-        self.each_track(name, shared, |track, context| {
-            track.count_until(at, context);
-            track.release(at - MERGED_WITHIN, context);
-        });
+        self.each_track(name, shared, |track, context| track.release(at, context));
         self.make_rows(name, rows);
     }
 

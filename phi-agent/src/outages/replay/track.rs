@@ -114,8 +114,14 @@ impl Track {
         }
     }
 
-    /// Gives up the episodes that have ended before `limit`. Call [`Self::count_until`] first.
-    pub(super) fn release(&mut self, limit: WallTime, context: &mut Context<'_>) {
+    /// Gives up the episodes that nothing can join any more `at` that time.
+    pub(super) fn release(&mut self, at: WallTime, context: &mut Context<'_>) {
+        // Nearly all tracks are like this, and their time can be counted later.
+        if self.state() == State::Up && self.outage.is_none() && self.doubt.is_none() {
+            return;
+        }
+        self.count_until(at, context);
+        let limit = at - MERGED_WITHIN;
         for slot in [&mut self.outage, &mut self.doubt] {
             finish(slot.take_if(|last| !last.is_ongoing && last.until < limit), context);
         }
