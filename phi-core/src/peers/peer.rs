@@ -382,7 +382,8 @@ impl Peer {
     /// Scales the limits and what was learnt to another interval.
     pub(super) fn set_interval(&mut self, interval: Nanos, config: &Config) {
         self.detector.model_mut().rescale(self.interval, interval);
-        (self.interval, self.shortest) = (interval, config.shortest_at(interval));
+        self.interval = interval;
+        self.shortest = config.shortest_at(interval);
         self.punctual_max = punctual_max(interval);
     }
 
