@@ -8,7 +8,7 @@
 //! | [`admission`] | `web2` reports an unknown `db7`. Does that exist? |
 //! | [`claims`] | `web2` says that `db1` is down, or that `web1` is. Is that true? |
 //! | [`absence`] | `db1` has left, or has not returned. How long does it stay listed? |
-//! | [`departures`] | `db1` stops, or is gone for good. Who is told, and when is it removed? |
+//! | [`departures`] | `db1` stops, or is permanently gone. Who is told, and when is it removed? |
 //! | [`single_source`] | Only `web2` reaches `db7`. Does `db7` count? |
 //! | [`bookkeeping`] | Which reports and answers has `web1` collected so far? |
 //! | [`majority`] | Does `web1` still reach most members? |

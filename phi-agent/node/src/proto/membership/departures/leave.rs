@@ -42,7 +42,7 @@ const RECENT_STOP_AGE_MAX: Duration = Duration::from_secs(30);
 /// grow with the square of the members.
 const RECENT_STOPS_MAX: usize = 32;
 
-/// Begins to announce the leave, for good or for a restart.
+/// Begins to announce the leave, either a permanent one or one for a restart.
 pub(crate) fn announce(
     back_within: Option<Duration>,
     members: &mut Membership,

@@ -167,7 +167,7 @@ fn remember(members: Vec<Presence>, table: &Table, cx: &mut Context) {
     cx.outbox.push(Output::Internal(InternalOutput::Remember(Memory { members, forgotten })));
 }
 
-/// Gives the driver only the addresses of the others, because this node leaves for good. Members
+/// Gives the driver only the addresses of the others, as this node leaves permanently. Members
 /// will come and go without it, so its next process must not list any of them as missing.
 pub(crate) fn save_addresses_only(members: &mut Membership, cx: &mut Context) {
     members.possible_move = None;
