@@ -10,7 +10,7 @@ use crate::ident::{Name, NodeId};
 use crate::proto::Leave;
 use crate::sim::place::{HostId, Hosts};
 use crate::sim::scenario::SEEDS;
-use crate::sim::world::script::{Setting, Step, Target};
+use crate::sim::world::script::{MOMENT, Setting, Step, Target};
 use crate::wire::Labels;
 
 #[derive(Clone, Debug)]
@@ -232,7 +232,8 @@ impl HostFacts {
     }
 
     pub(crate) fn may_have_expired(&self, now: Timestamp) -> bool {
-        self.absence.is_some_and(|absence| now >= absence.counts_until)
+        // No agent can know that its clock is fast. At 50 ppm, it gains less in half an hour.
+        self.absence.is_some_and(|absence| now + MOMENT >= absence.counts_until)
     }
 
     pub(crate) fn has_expired(&self, now: Timestamp) -> bool {
