@@ -4,6 +4,7 @@
 
 mod expired;
 mod lists;
+mod partitions;
 mod verdicts;
 
 use std::collections::BTreeMap;

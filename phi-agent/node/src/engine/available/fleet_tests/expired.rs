@@ -5,7 +5,7 @@ use crate::readiness::Tracker;
 use crate::services::ServiceReason::{AgentRestarted, Alive, Ended, Exited, HostExpired, Killed};
 
 impl Fleet {
-    fn let_expire(&mut self, host: u16) {
+    pub(super) fn let_expire(&mut self, host: u16) {
         self.pass(FORGET_AFTER.as_secs() + 25);
         assert!(self.net.node(5).member(id(host)).unwrap().has_expired());
     }

@@ -4,10 +4,10 @@ use super::*;
 use crate::proto::reach;
 use crate::wire::reach::Reach;
 
-const PROXY: u16 = 7;
+pub(super) const PROXY: u16 = 7;
 
 /// Returns three servers, three other hosts, and a proxy that reaches only the servers' own port.
-fn with_blocked_proxy() -> Fleet {
+pub(super) fn with_blocked_proxy() -> Fleet {
     let mut fleet = Fleet::new(3, Some(80));
     fleet.net.partition(&[PROXY], &[1, 2, 3], true);
     fleet.start(6);

@@ -8,7 +8,7 @@ use crate::services::ServiceReason::{
 const OTHERS: [u16; 4] = [2, 3, 4, 5];
 
 /// Returns a fleet whose first host has `api` with a port, and `web` without one.
-fn with_two_services() -> Fleet {
+pub(super) fn with_two_services() -> Fleet {
     let mut fleet = Fleet::new(0, None);
     let api = Service { name: "api".parse().unwrap(), ..web(Some(80), Alive) };
     fleet.publish(1, vec![api, web(None, Alive)]);
