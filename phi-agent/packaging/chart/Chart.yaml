@@ -1,6 +1,6 @@
 apiVersion: v2
 name: phi
 description: Failure detector that finds a dead Node within seconds
-version: 0.15.0
-appVersion: 0.15.0
+version: 0.16.0
+appVersion: 0.16.0
 kubeVersion: ">=1.30.0-0" # for the admission policy

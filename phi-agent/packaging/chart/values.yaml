@@ -1,4 +1,4 @@
-# The image that phi-agent/packaging/image has built, such as registry.example/phi:0.15.0. Required.
+# The image that phi-agent/packaging/image has built, such as registry.example/phi:0.16.0. Required.
 image: ""
 imagePullSecrets: []
 
