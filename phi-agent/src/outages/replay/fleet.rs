@@ -130,9 +130,7 @@ impl Fleet {
             // After a rename, the past of both hosts must count as it was seen then.
             let hosts = self.hosts.iter_mut();
             for (name, host) in hosts.filter(|(name, _)| [&view.own, &shared.own].contains(name)) {
-                host.each_track(name.as_ref(), shared, |track, context| {
-                    track.count_until(at, context);
-                });
+                host.count_until(name.as_ref(), at, shared);
             }
             shared.own.clone_from(&view.own);
         }
@@ -293,6 +291,10 @@ impl Host {
             });
             shared.subjects -= gone.count();
         }
+    }
+
+    fn count_until(&mut self, name: Option<&Name>, until: WallTime, shared: &Shared) {
+        self.each_track(name, shared, |track, context| track.count_until(until, context));
     }
 
     /// Makes rows of the episodes that nothing can join any more `at` that time.
