@@ -51,7 +51,7 @@ fn after_an_expiry_neither_half_of_a_split_has_a_majority_or_a_verdict() {
     fleet.net.partition(&[2, 4], &[3, 5], true);
     fleet.publish(3, vec![web(None, Killed)]);
     fleet.pass(20);
-    assert_eq!(fleet.with_majority(&[2, 3, 4, 5]), []);
+    assert!(fleet.with_majority(&[2, 3, 4, 5]).is_empty());
     assert!((2..=5).all(|reader| fleet.has_failed(reader, "/web") != Some(true)));
     fleet.net.partition(&[2, 4], &[3, 5], false);
     fleet.pass(20);
