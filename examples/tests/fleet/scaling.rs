@@ -6,7 +6,8 @@ use anyhow::{Context, Result, ensure};
 
 use super::{Fleet, Program, SECOND};
 
-const IDLE_MAX: Duration = Duration::from_secs(2);
+/// A worker waits a second before it takes a shard, and its loop can be a step late.
+const HANDOVER_MAX: Duration = Duration::from_millis(1_200);
 
 /// Returns the longest time for which a shard had no owner.
 pub(super) async fn run<P: Program>(seed: u64) -> Result<Duration> {
@@ -29,7 +30,9 @@ impl<P: Program> Fleet<P> {
         }
         self.pass(5 * SECOND).await?;
         ensure!(self.process(4)?.program.shards() != 0, "the new worker has no shard");
-        self.take_idle_time()
+        // The second worker can win a shard for which the first one still waits. Without a
+        // coordinator, it cannot know that the shard is free, so it must wait too.
+        self.take_idle_time(2 * HANDOVER_MAX)
     }
 
     /// One worker runs and is heard, but can get no tenure. Then its quorum is corrected.
@@ -37,11 +40,11 @@ impl<P: Program> Fleet<P> {
         self.process(1)?.cluster.set_quorum(6)?;
         self.pass_between(3, 6).await?;
         ensure!(self.process(1)?.program.shards() == 0, "it works without a quorum");
-        let idle = self.take_idle_time()?;
+        let idle = self.take_idle_time(HANDOVER_MAX)?;
         self.process(1)?.cluster.set_quorum(3)?;
         self.pass(5 * SECOND).await?;
         ensure!(self.process(1)?.program.shards() != 0, "it gets no shard back");
-        Ok(idle.max(self.take_idle_time()?))
+        Ok(idle.max(self.take_idle_time(HANDOVER_MAX)?))
     }
 
     async fn shrink(&mut self) -> Result<Duration> {
@@ -55,7 +58,7 @@ impl<P: Program> Fleet<P> {
         // Only the lower quorum lets two processes go on.
         self.leave(2).await?;
         self.pass(5 * SECOND).await?;
-        self.take_idle_time()
+        self.take_idle_time(HANDOVER_MAX)
     }
 
     async fn set_quorum(&mut self, quorum: usize) -> Result<()> {
@@ -67,9 +70,9 @@ impl<P: Program> Fleet<P> {
         Ok(())
     }
 
-    fn take_idle_time(&mut self) -> Result<Duration> {
+    fn take_idle_time(&mut self, limit: Duration) -> Result<Duration> {
         let losses = self.take_losses_without_overlap()?;
-        ensure!(losses.idle <= IDLE_MAX, "{losses:?}");
+        ensure!(losses.idle <= limit, "{losses:?}");
         Ok(losses.idle)
     }
 }
