@@ -15,6 +15,8 @@ pub enum Basis {
     NeverSeen,
     /// It is down, but an agent or a reporter cannot say whether it has failed.
     NoEvidence,
+    /// The instance that was up last has failed, but another one is down without having failed.
+    OtherMayWork,
     /// Some instances have failed, and it is not known which one was up last.
     NoOrder,
     /// The witnesses have not settled whether the host of an absent agent lives.

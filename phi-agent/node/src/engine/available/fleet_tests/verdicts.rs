@@ -2,7 +2,8 @@
 
 use super::*;
 use crate::services::ServiceReason::{
-    AgentAbsent, AgentRestarted, Alive, Ended, HostUnreachable, Killed, Maintenance, Silent,
+    AgentAbsent, AgentRestarted, Alive, CheckFailed, Ended, HostUnreachable, Killed, Maintenance,
+    Silent,
 };
 
 const OTHERS: [u16; 4] = [2, 3, 4, 5];
@@ -98,11 +99,14 @@ fn the_second_failover_comes_whatever_has_become_of_the_first_primary() {
 }
 
 /// Method: the host reboots so quickly that its service never counts as failed, and the service
-/// does not come back.
+/// does not come back. Just before, it may have lost its reporter, or failed its first check.
 #[test]
 fn a_service_that_a_reboot_has_ended_does_not_hold_up_the_next_failover() {
-    for port in [Some(80), None] {
+    let cases = [Alive, Silent, CheckFailed].map(|before| [(before, Some(80)), (before, None)]);
+    for &(before, port) in cases.as_flattened() {
         let mut fleet = Fleet::new(2, port);
+        fleet.publish(1, vec![Service { failed: Some(false), ..web(port, before) }]);
+        fleet.pass(3);
         fleet.net.kill(1);
         fleet.publish(1, vec![web(port, AgentRestarted)]);
         fleet.start(1);
@@ -111,13 +115,13 @@ fn a_service_that_a_reboot_has_ended_does_not_hold_up_the_next_failover() {
             fleet.publish(host, vec![web(port, reason)]);
             fleet.pass(3);
         }
-        assert_eq!(fleet.has_failed(3, "/web"), Some(true), "{port:?}");
+        assert_eq!(fleet.has_failed(3, "/web"), Some(true), "{before:?}, {port:?}");
     }
 }
 
 /// Method: the port has never accepted a connection, so the agent cannot judge the service by it.
 #[test]
-fn a_lost_reporter_holds_up_the_failover_if_its_agent_restarts_before_or_after() {
+fn a_lost_reporter_holds_up_the_failover_if_it_has_reported_since_the_last_restart() {
     for (at_restart, port) in [(Alive, None), (Silent, None), (Alive, Some(53))] {
         let mut fleet = Fleet::new(2, port);
         fleet.publish(1, vec![web(port, at_restart)]);
@@ -125,7 +129,7 @@ fn a_lost_reporter_holds_up_the_failover_if_its_agent_restarts_before_or_after()
         fleet.stop(&[1]);
         fleet.publish(1, vec![web(port, AgentRestarted)]);
         fleet.start(1);
-        for (host, reason) in [(1, at_restart), (1, Silent), (2, Killed)] {
+        for (host, reason) in [(1, Alive), (1, Silent), (2, Killed)] {
             fleet.pass(3);
             fleet.publish(host, vec![web(port, reason)]);
         }
