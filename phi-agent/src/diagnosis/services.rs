@@ -14,6 +14,10 @@ use crate::views::value::short_id;
 
 pub(crate) const IN_MAINTENANCE: &str = "in maintenance";
 
+/// How long "All is well" waits for the first news of a service (s). One with the default interval
+/// is up or down by then. One that reports daily could have died unnoticed at any other time, too.
+const FIRST_NEWS_WAIT_S: f64 = 30.0;
+
 impl Status {
     /// Adds the services that are down or not watched as problems, and a count of all as a note.
     pub(crate) fn with_services(mut self, view: &ServicesView) -> Self {
@@ -28,7 +32,9 @@ impl Status {
         let note = format!("Services: {}; see `phi services`", counts(all));
         self.notes.extend((!all.is_empty()).then_some(note));
         // A healthy restart looks the same, so this holds back the verdict, but is no problem.
-        if let Some(names) = named(all, |service| awaits_first_news(service)) {
+        let is_awaited =
+            |it: &&ServiceView| awaits_first_news(it) && it.state_age_s < FIRST_NEWS_WAIT_S;
+        if let Some(names) = named(all, is_awaited) {
             self.is_informed = false;
             self.notes.push(format!("Not known until the next heartbeat or check: {names}"));
         }
@@ -295,6 +301,8 @@ mod tests {
             (unknown("agent-restarted", json!({})), true),
             (unknown("starting", json!({"declared": true, "port": 1})), true),
             (unknown("agent-restarted", json!({"maintenance": true})), false),
+            // Its next heartbeat may be a day away.
+            (unknown("agent-restarted", json!({"state_age_s": 31})), false),
             // A job has not run yet, a program is starting, and an agent is being upgraded.
             (unknown("starting", json!({"declared": true})), false),
             (unknown("starting", json!({"port": 1})), false),
