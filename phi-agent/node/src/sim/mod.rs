@@ -57,7 +57,8 @@
 //! - `untidy-fleets`: 5 to 9 hosts get lasting defects. phi's port is blocked between some of them,
 //!   hosts expire, strangers take their addresses, agents are stopped, and instances have no port.
 //!   Then agents restart in turn or all at once, and hosts reboot, leave, return from a snapshot or
-//!   join after a first start without settings. Finally, all servers crash.
+//!   join after a first start without settings. Finally, a server may not return from a quick
+//!   reboot, and all other servers crash.
 //! - `long-life`: with a `forget-after` of one minute, about 3 to 12 members go through 30 minutes
 //!   of deploys, deaths, short-lived workers, partitions, power cuts, and returns from old disks.
 //!   Except in power cuts, fewer than half of the members are absent. No history exceeds the limit

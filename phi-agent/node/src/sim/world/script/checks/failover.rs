@@ -37,14 +37,9 @@ impl Failover {
             }
             let anywhere = Who { host: None, service: Some(name.clone()) };
             let last = deaths.iter().flatten().max();
-            // No verdict waits for an instance whose host had left or expired before that death.
-            let is_past = |server: &Server<'_>, (died_at, _): Death| {
-                let has_left = !server.host.is_member() && server.host.agent.at + LAG < died_at;
-                has_left || server.host.has_expired(died_at)
-            };
             let mut others = instances.iter().zip(&deaths).filter(|(_, death)| death.is_none());
             match last {
-                Some(&last) if others.all(|(server, _)| is_past(server, last)) => {
+                Some(&last) if others.all(|(server, _)| is_past(*server, last)) => {
                     self.demand((&anywhere, last), ledger, agents, report)?;
                 }
                 _ => forbid(&anywhere, &instances, ledger, agents)?,
@@ -93,6 +88,16 @@ fn death(Server { own, host, .. }: Server<'_>, ledger: &Ledger) -> Option<Death>
         }
         _ => None,
     }
+}
+
+/// Returns whether an instance must not hold up the verdict on a later death. That is so if its
+/// host had left or expired, or if a reboot had ended it.
+fn is_past(Server { own, host, .. }: Server<'_>, (died_at, _): Death) -> bool {
+    let is_agent_known = host.agent.at + LAG < died_at;
+    let has_left = !host.is_member() && is_agent_known;
+    let has_missed_boot = own.life.state == Life::Dead && own.life.at < host.power.at;
+    let is_lost_in_reboot = has_missed_boot && host.runs() && is_agent_known;
+    has_left || is_lost_in_reboot || host.has_expired(died_at)
 }
 
 /// Asks one member whether a service has failed, if its agent has long reported an instance as up.
