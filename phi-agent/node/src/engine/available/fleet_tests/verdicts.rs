@@ -105,7 +105,7 @@ fn a_service_that_a_reboot_has_ended_does_not_hold_up_the_next_failover() {
     let cases = [Alive, Silent, CheckFailed].map(|before| [(before, Some(80)), (before, None)]);
     for &(before, port) in cases.as_flattened() {
         let mut fleet = Fleet::new(2, port);
-        fleet.publish(1, vec![Service { failed: Some(false), ..web(port, before) }]);
+        fleet.publish(1, vec![web(port, before)]);
         fleet.pass(3);
         fleet.net.kill(1);
         fleet.publish(1, vec![web(port, AgentRestarted)]);

@@ -55,6 +55,11 @@ impl Site {
         }
     }
 
+    /// Returns the servers that work, and whose agents run.
+    pub(super) fn reported_servers(&self) -> Vec<Target> {
+        self.ledger.targets(|server| server.host.runs() && server.own.works())
+    }
+
     pub(super) fn add_daily_job(&mut self, host: usize) {
         if let Ok(name) = "backup".parse() {
             let job = DeclaredJob { name, uid: USER, every: DAILY, grace: SECOND };

@@ -47,7 +47,7 @@ pub(crate) fn build(scenario: &Scenario, hosts: usize, seed: u64, with_story: bo
 
 /// Returns a host that runs an agent and a server.
 fn draw_victim(site: &mut Site) -> Option<usize> {
-    let healthy = site.ledger.targets(|server| server.host.runs() && server.own.works());
+    let healthy = site.reported_servers();
     site.pick(&healthy).map(|target| target.host)
 }
 

@@ -8,7 +8,7 @@ use crate::sim::scenario::{SEEDS, Scenario};
 use crate::sim::workload::Monitoring;
 use crate::sim::world::script::checks::Agents;
 use crate::sim::world::script::ledger::{Agent, Power};
-use crate::sim::world::script::{LAG, SECOND, SIGTERM, Setting, Site, Step, Target};
+use crate::sim::world::script::{LAG, SECOND, SIGTERM, Setting, Site, Step};
 
 const HOSTS_MIN: usize = 5;
 /// The machines that can become strangers or new members.
@@ -54,21 +54,16 @@ pub(super) fn run(scenario: &Scenario, seed: u64, with_story: bool) -> Site {
         lose_server_in_reboot(&mut site);
     }
     // All that must not have blocked the failover.
-    let servers = reported_servers(&site);
+    let servers = site.reported_servers();
     site.take_on(Step::CrashServer, &servers, SECOND);
     site.pass(LAG + SECOND);
     site
 }
 
-/// Returns the servers that work, and whose agents run.
-fn reported_servers(site: &Site) -> Vec<Target> {
-    site.ledger.targets(|server| server.host.runs() && server.own.works())
-}
-
 /// Resets a host, which is back before it counts as failed. Its server may have been killed
 /// before, and does not start again.
 fn lose_server_in_reboot(site: &mut Site) {
-    let hosts = reported_servers(site).iter().map(|server| server.host).collect();
+    let hosts = site.reported_servers().iter().map(|server| server.host).collect();
     let mut hosts = site.shuffled(hosts);
     // A server without a port leaves the least evidence.
     hosts.sort_by_key(|host| site.ledger[*host].servers.iter().any(|server| server.has_port));
